@@ -50,6 +50,11 @@ func (t *Transport) plain(c net.Conn, first byte) (string, net.Conn, error) {
 	return "", nil, errForeign
 }
 
+// handshakeWatcher is a TLS that wants the result of each incoming handshake.
+type handshakeWatcher interface {
+	Handshaken(from net.Addr, s tls.ConnectionState, err error)
+}
+
 func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 	if first != portshare.TLSRecord {
 		t.hints.warn(c.RemoteAddr(), "a peer speaks plain text to this agent's server port, which requires TLS: "+
@@ -66,6 +71,9 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 			t.hints.warn(c.RemoteAddr(), "a host was refused: its join token is unknown, revoked or expired")
 		}
 		return protoGuest, tc, err
+	}
+	if w, ok := t.cfg.TLS.(handshakeWatcher); ok {
+		w.Handshaken(c.RemoteAddr(), tc.ConnectionState(), err)
 	}
 	if why := t.mismatch(err); why != "" {
 		t.hints.warn(c.RemoteAddr(), why, "err", err)

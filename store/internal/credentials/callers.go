@@ -2,6 +2,7 @@ package credentials
 
 import (
 	"crypto/tls"
+	"errors"
 	"maps"
 	"net"
 	"slices"
@@ -10,14 +11,17 @@ import (
 )
 
 const (
-	// An agent calls the servers of its roster every two seconds. A handshake that a restart cuts off does not repeat.
+	// An agent calls the servers of its roster every two seconds. One that only lacks the newest roster soon stops refusing.
 	refusalsLast  = 5 * time.Second
 	refusalsPause = 10 * time.Second
 	minRefusals   = 3
 	maxCallers    = 64
+
+	// crypto/tls does not export the type of a received alert, so it is compared by its text.
+	badCertificate = tls.AlertError(42)
 )
 
-// callers notices hosts that keep calling with a host certificate, and never show it. In TLS 1.3 the caller verifies
+// callers notices hosts that keep calling, and refuse this host's certificate. In TLS 1.3 the caller verifies
 // first, so that is all that a server sees of a cluster with another authority. The zero value is ready.
 type callers struct {
 	mu   sync.Mutex
@@ -29,18 +33,21 @@ type refusals struct {
 	count       int
 }
 
-// watch returns cfg for one handshake, which counts as refused until the caller shows a certificate.
-func (c *callers) watch(cfg *tls.Config, from net.Addr) *tls.Config {
-	ip, _, _ := net.SplitHostPort(from.String())
-	c.note(ip)
-	watched := cfg.Clone()
-	watched.VerifyConnection = func(s tls.ConnectionState) error {
-		c.mu.Lock()
-		delete(c.open, ip)
-		c.mu.Unlock()
-		return cfg.VerifyConnection(s)
+// Handshaken takes the result of an incoming handshake. Only the caller's alert about this host's certificate is a
+// refusal: a handshake that times out or is cut off says nothing about the caller's cluster.
+func (h TLS) Handshaken(from net.Addr, s tls.ConnectionState, err error) {
+	if s.ServerName != hostServerName {
+		return
 	}
-	return watched
+	c := &h.certs.callers
+	ip, _, _ := net.SplitHostPort(from.String())
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" && op.Err.Error() == badCertificate.Error() {
+		c.note(ip)
+	} else if len(s.PeerCertificates) > 0 {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.open, ip)
+	}
 }
 
 func (c *callers) note(ip string) {

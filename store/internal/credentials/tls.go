@@ -46,10 +46,7 @@ func (h TLS) Server() *tls.Config {
 		return nil
 	}
 	own.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if hello.ServerName == hostServerName {
-			return h.certs.callers.watch(own, hello.Conn.RemoteAddr()), nil
-		}
-		if h.certs.Roster().Enforced() {
+		if hello.ServerName == hostServerName || h.certs.Roster().Enforced() {
 			return nil, nil
 		}
 		derived := h.derived.Server()
