@@ -97,7 +97,7 @@ func (s *server) whyNoLeader() string {
 			"But if a peers.json elsewhere lists this server, write the same file here and restart"
 	}
 	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(s.directory.LAN.Members()), s.formation.WhyStuck(),
-		checkServers+". If they are lost for good, run `berth recover` here. But if the cluster was already recovered on "+
+		checkServers+". "+problems.SilentServers+" here. But if the cluster was already recovered on "+
 			"another host, run `berth init -join TOKEN -server` with a token from there")
 }
 
@@ -106,9 +106,9 @@ func (c *client) whyNoLeader() string {
 	case c.roster.RefusingServer() != "": // the roster's findings have the remedy
 		return berth.ErrNoServers.Error()
 	case len(c.directory.AliveServers()) == 0:
-		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run. If they are lost for good, " +
-			"run `berth recover` on one host, and on the others the line that it prints, `berth init -join TOKEN`"
+		return berth.ErrNoServers.Error() + ": check retry_join, and that the servers run. " + problems.SilentServers +
+			" on one host, and on the others the line that it prints, `berth init -join TOKEN`"
 	}
 	return berth.ErrNoLeader.Error() + ": " + cmp.Or(whyUnwritable(c.directory.LAN.Members()),
-		checkServers+". If they are lost for good, run `berth recover`")
+		checkServers+". "+problems.SilentServers)
 }

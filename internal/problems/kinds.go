@@ -211,8 +211,8 @@ var (
 var (
 	KindHostSilent = declare("host-silent", row{severity: Critical, topic: "host",
 		what: "Host $node does not answer",
-		remedy: "Start the host or its agent, or repair its network. If it is gone for good, run `berth remove " +
-			"$node` on a server of its datacenter.",
+		remedy: "Start the host or its agent, or repair its network. If it runs at a new address, run `berth join " +
+			"ADDRESS` there, with a server's address. " + removeRemedy,
 		openWhile: "gossip has marked a host failed, or its report is 10 s overdue and it accepts no connection of the leader"})
 	KindHostMissing = declare("host-missing", row{severity: Warning, topic: "host",
 		what: "Host $node is missing",
@@ -232,9 +232,8 @@ var (
 		remedy:    "Repair the host. While the check is critical, DNS leaves out its instances.",
 		openWhile: "a node check does not pass"})
 	kindHostShutDown = declare("host-check/shut-down", row{severity: Warning, topic: "host",
-		what: "Host $node is shut down",
-		remedy: "Start the host, and its instances return. If it is gone for good, run `berth remove $node` on a " +
-			"server of its datacenter."})
+		what:   "Host $node is shut down",
+		remedy: "Start the host, and its instances return. " + removeRemedy})
 	KindUDPBlocked = declare("udp-blocked", row{severity: Warning,
 		what:      "UDP is blocked between $node and other hosts",
 		remedy:    "Open the gossip port (ports.serf_lan, 8301 by default) for UDP in both directions.",
@@ -271,8 +270,8 @@ var (
 		openWhile: "a [removal](operations.md#retire-a-host) has revoked a certificate, and not rotated the keys"})
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
 		what: "Datacenter $datacenter has no leader: nothing can be written",
-		remedy: "Start the servers that are down: more than half must run and reach each other. If they are gone " +
-			"for good or have lost their data, run `berth recover` on a server that is left, or else on any host. If the " +
+		remedy: "Start the servers that are down: more than half must run and reach each other. " + SilentServers +
+			" on a server that is left, or else on any host. If the " +
 			"cluster was already recovered, `berth health` says how this host returns.",
 		openWhile: "this agent reaches no leader, and lists only what it knows"})
 	kindCutOff = declare("no-leader/cut-off", row{severity: Critical,
@@ -317,9 +316,16 @@ var (
 		remedy: unreachableRemedy + "run `berth recover` on a server here, which makes this datacenter the primary one."})
 )
 
+// SilentServers is the advice about servers that do not respond. Silence does not show that they are lost, and a recovery
+// beside servers that run forks the cluster.
+const SilentServers = "If they run at new addresses, run `berth join ADDRESS` here, with a server's address. " +
+	"Only if you know that they or their data are lost for good, run `berth recover`"
+
 const (
+	removeRemedy      = "Only if you know that it is gone for good, run `berth remove $node` on a server of its datacenter."
 	unreachableRemedy = "Start its servers or repair the link: run `berth members -wan` here, and `berth doctor` on " +
-		"one of its servers. If all are lost for good, run `berth recover FILE` with a backup on a host there, or else "
+		"one of its servers. If they have new addresses, run `berth join -wan ADDRESS` on a server here. " +
+		"Only if you know that all are lost for good, run `berth recover FILE` with a backup on a host there, or else "
 	dockerRemedy = "Repair what the reason names, or look at `systemctl status docker` on that host. " +
 		"Until Docker answers, its containers stay registered as they were."
 	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +

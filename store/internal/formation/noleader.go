@@ -17,8 +17,8 @@ func (s *Formation) WhyStuck() string {
 	}
 	switch {
 	case s.raft.Empty() && len(withData) > 0:
-		return "this server is empty, and waits for a leader to add it. If too few servers are left for one, " +
-			"run `berth recover` on " + slices.Min(withData)
+		return "this server is empty, and waits for a leader to add it. Start the other servers. " +
+			"Only if you know that too few are left for a leader, run `berth recover` on " + slices.Min(withData)
 	case s.first.awaitsInit():
 		return "this server has lost its data, and waits for its cluster. If other servers are left, start them. If " +
 			"they run, as after a key rotation, run `berth init -join TOKEN -server` here, with a token from " +

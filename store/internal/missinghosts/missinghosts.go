@@ -153,8 +153,9 @@ func joinCommand(h hostcert.Host) string {
 }
 
 func remedy(h hostcert.Host) string {
-	return fmt.Sprintf("Start the host or its agent. If that runs, run %s there, with a token from `berth join-token "+
-		"create`. If it is gone for good, run `berth remove %s` on a server of %s.",
+	return fmt.Sprintf("Start the host or its agent. If that runs, run `berth join ADDRESS` there, with a server's address. "+
+		"If the host is refused, run %s there, with a token from `berth join-token create`. "+
+		"Only if you know that it is gone for good, run `berth remove %s` on a server of %s.",
 		joinCommand(h), plain.Operand(h.Node), h.Datacenter)
 }
 

@@ -18,8 +18,8 @@ func sumUpAbsentHosts(list []problems.Problem) (short []problems.Problem) {
 	type likeness struct{ datacenter, why, remedy string }
 	of := func(p problems.Problem) likeness {
 		return likeness{p.Datacenter, p.Why, strings.Replace(p.Remedy,
-			"If it is gone for good, run `berth remove "+plain.Operand(p.Node)+"`",
-			"To remove all silent clients for good, run `berth remove -silent-for 0s`", 1)}
+			"it is gone for good, run `berth remove "+plain.Operand(p.Node)+"`",
+			"all silent clients are gone for good, run `berth remove -silent-for 0s`", 1)}
 	}
 	groups := map[likeness][]problems.Problem{}
 	for _, p := range list {
