@@ -31,7 +31,7 @@ func TestLedger_WritesLinearlyAndSurvivesAKill(t *testing.T) {
 	testutil.NoError(t, err)
 	var last, written int64
 	for _, p := range crashes(200) {
-		l.merge(Ledger{p.ID: {Opened, time.Now(), p}})
+		l.merge(Ledger{p.ID: {Event: Opened, Time: time.Now(), Problem: p}})
 		info, err := os.Stat(path)
 		testutil.NoError(t, err)
 		if info.Size() != last {

@@ -33,6 +33,10 @@ type Event struct {
 	Event   string
 	Time    time.Time
 	Problem problems.Problem
+	// Flapping is set if the problem keeps coming back. It then closes only after a calm.
+	Flapping bool `json:",omitempty"`
+	// Gone has the host, or else the services, that a closed problem was about and that have not recovered.
+	Gone []string `json:",omitempty"`
 }
 
 // message is an Event or a summary.
@@ -42,7 +46,12 @@ type message interface {
 	urgent() bool
 }
 
+func (e *Event) isGone() bool { return len(e.Gone) > 0 }
+
 func (e *Event) state() string {
+	if e.isGone() {
+		return "gone"
+	}
 	if e.Event == Closed {
 		return "resolved"
 	}
@@ -58,6 +67,9 @@ func (e *Event) title() string {
 func (e *Event) details() string {
 	p := &e.Problem
 	lines := []string{"Since: " + p.Since.Format(time.RFC3339)}
+	if e.isGone() {
+		lines = append(lines, "Not recovered, but no longer registered or in use: "+plain.Line(problems.Names(e.Gone)))
+	}
 	if e.Event == Opened {
 		lines = append(lines, "Why: "+plain.Line(p.Why))
 		if len(p.Down) > 0 {
