@@ -39,6 +39,7 @@ type Result struct {
 	Problems []Problem
 	Services []Service
 
+	nodes   []*berth.NodeServices
 	changed <-chan struct{} // closed when a report or the catalog has changed since
 	kept    time.Time       // until then a Monitor reuses the result even so
 }

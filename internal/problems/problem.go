@@ -46,6 +46,14 @@ func HasKind(list []Problem, kind Kind) bool {
 // IsAbsence reports whether the problem is that its host is not there.
 func (p Problem) IsAbsence() bool { return p.Kind == KindHostSilent || p.Kind == KindHostMissing }
 
+// IsOutage reports whether the problem is that a service or a host fails, as opposed to a wrong setting.
+func (p Problem) IsOutage() bool {
+	return len(p.Down) > 0 || slices.Contains([]Kind{
+		KindServiceDown, KindServiceDegraded, KindOnBackups, KindFailedOver, KindCrash, KindOverdue,
+		KindHostSilent, KindHostCheck, KindDockerUnreachable, KindNoLeader,
+	}, p.Kind)
+}
+
 // Sort puts conflicts first, then outages, and within a severity the newest.
 func Sort(list []Problem) {
 	slices.SortFunc(list, func(a, b Problem) int {

@@ -5,6 +5,7 @@ package problemrpc
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
@@ -16,11 +17,12 @@ import (
 
 // Paths on the server port. They are not part of the HTTP API: only agents reach them.
 const (
-	pathList    = "/internal/problems/list"
-	pathReport  = "/internal/problems/report"
-	pathDismiss = "/internal/problems/dismiss"
-	pathLedger  = "/internal/problems/notified"
-	pathSent    = "/internal/problems/sent"
+	pathList     = "/internal/problems/list"
+	pathServices = "/internal/problems/services"
+	pathReport   = "/internal/problems/report"
+	pathDismiss  = "/internal/problems/dismiss"
+	pathLedger   = "/internal/problems/notified"
+	pathSent     = "/internal/problems/sent"
 )
 
 // listTimeout bounds the notifier's wait for the leader's list.
@@ -56,13 +58,16 @@ func (p *Peers) Handler(api http.Handler) http.Handler {
 		var out any
 		var err error
 		switch r.URL.Path {
-		case pathList:
+		case pathList, pathServices:
 			if p.Cluster.Leader() != "" && p.Cluster.Forward(w, r, berth.Route{Leader: true}) {
 				return
 			}
 			var result problems.Result
 			result, err = p.Monitor.Current(r.Context())
 			out = result.Problems
+			if r.URL.Path == pathServices {
+				out = result.States()
+			}
 		case pathReport:
 			out = p.Reporter.Report()
 		case problems.PushPath:
@@ -122,6 +127,17 @@ func (p *Peers) Problems(ctx context.Context) (list []problems.Problem, err erro
 	defer cancel()
 	err = p.agentOf(p.Node).Get(ctx, pathList, nil, &list)
 	return list, err
+}
+
+// Services returns nil under a leader of 0.5.0 or older, which lacks the path.
+func (p *Peers) Services(ctx context.Context) (states problems.ServiceStates, err error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	err = p.agentOf(p.Node).Get(ctx, pathServices, nil, &states)
+	if status, ok := errors.AsType[*client.StatusError](err); ok && status.Code == http.StatusNotFound {
+		return nil, nil
+	}
+	return states, err
 }
 
 // Digest uses a path that older agents have too. They respond with null.

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +50,8 @@ const (
 	returnTime = 10 * time.Second
 	// relistTime is how long a restarted leader may take to list a host again that gossip has forgotten.
 	relistTime = 45 * time.Second
+	// followUpTime is how long the return of a service or host that was sent as gone is still news.
+	followUpTime = time.Hour
 	// giveUpAfter ends the retries for a problem that is over. An open one starts anew.
 	giveUpAfter = 24 * time.Hour
 )
@@ -61,6 +64,8 @@ type Cluster interface {
 	// Announce sets this agent's Tag; "" removes it.
 	Announce(value string)
 	Problems(context.Context) ([]problems.Problem, error)
+	// Services returns nil with an error, and also if the leader's release does not tell.
+	Services(context.Context) (problems.ServiceStates, error)
 	// Digest returns that of another agent's ledger, or "" if its release has none.
 	Digest(ctx context.Context, node string) (string, error)
 	// Exchange calls Notifier.Merge on another agent, and returns its ledger.
@@ -84,6 +89,8 @@ type Notifier struct {
 	// Used by Run only.
 	pending map[string]*change // by problem ID
 	first   time.Time          // since when this agent is the first candidate
+	flaps   flaps
+	blind   time.Time // when this agent last did not watch the complete list
 	synced  time.Time
 	inTouch time.Time // when that was last so
 	misses  int       // of the list, one after the other
@@ -100,6 +107,11 @@ type change struct {
 	retry backoff.Backoff
 }
 
+// isLike reports whether e continues the change, whose delay otherwise starts again.
+func (c *change) isLike(e Event) bool {
+	return e.Event == c.Event.Event && e.Flapping == c.Flapping && e.isGone() == c.isGone()
+}
+
 // New opens the ledger at path, which may be empty.
 func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notifier, error) {
 	ledger, err := openLedger(path, log)
@@ -108,7 +120,7 @@ func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notif
 	}
 	n := &Notifier{
 		node: node, cluster: cluster, log: log, ledger: ledger, send: Send,
-		pending: map[string]*change{}, inTouch: time.Now(),
+		pending: map[string]*change{}, flaps: flaps{}, inTouch: time.Now(), blind: time.Now(),
 	}
 	n.Configure(c)
 	return n, nil
@@ -146,7 +158,7 @@ func (n *Notifier) Findings() []problems.Finding {
 
 // Run works until ctx ends.
 func (n *Notifier) Run(ctx context.Context) error {
-	for backoff.Sleep(ctx, n.pause()) == nil {
+	for backoff.Sleep(ctx, stepInterval(n.config.Load().Delay)) == nil {
 		configured := n.configured.Wait()
 		idle := !n.config.Load().Enabled() // before the step, which then withdraws the tag
 		n.step(ctx)
@@ -159,9 +171,9 @@ func (n *Notifier) Run(ctx context.Context) error {
 	return nil
 }
 
-// pause grows with the delay, because each look makes the leader evaluate and send the whole list.
-func (n *Notifier) pause() time.Duration {
-	return min(max(n.config.Load().Delay/6, pollInterval), maxPollInterval)
+// stepInterval grows with the delay, because each look makes the leader evaluate and send the whole list.
+func stepInterval(delay time.Duration) time.Duration {
+	return min(max(delay/6, pollInterval), maxPollInterval)
 }
 
 func (n *Notifier) step(ctx context.Context) {
@@ -173,6 +185,8 @@ func (n *Notifier) step(ctx context.Context) {
 	}
 	if len(all) == 0 || all[0] != n.node {
 		clear(n.pending)
+		n.blind = time.Now() // The flaps are kept, since the usual sender may be the host that flaps.
+		n.flaps.endUnseen(n.blind, config.Delay, func() (problems.ServiceStates, error) { return nil, nil })
 		n.first, n.synced = time.Time{}, time.Time{}
 		n.failure.Store(nil)
 		return
@@ -186,7 +200,7 @@ func (n *Notifier) step(ctx context.Context) {
 	}
 	list, err := n.cluster.Problems(ctx)
 	if n.noteList(err); err == nil {
-		n.compare(list, config.Delay)
+		n.compare(ctx, list, config.Delay)
 	}
 	if time.Since(n.first) >= takeOverTime {
 		n.deliver(ctx, config, peers)
@@ -237,7 +251,8 @@ func candidates(members []berth.Member) (names []string) {
 // says reports whether e tells the receiver nothing beyond last.
 func says(last, e Event) bool {
 	if e.Event == Closed {
-		return last.Event != Opened
+		returned := last.isGone() && !e.isGone()
+		return last.Event != Opened && !returned
 	}
 	if last.Problem.Kind == problems.KindHostSilent && e.Problem.Kind == problems.KindHostMissing {
 		return last.Event == Opened // gossip has only forgotten the dead host
@@ -247,16 +262,32 @@ func says(last, e Event) bool {
 }
 
 // differences are the events that would bring the receiver up to date.
-func differences(list []problems.Problem, complete bool, sent Ledger) map[string]Event {
+func (n *Notifier) differences(ctx context.Context, list []problems.Problem, status hostStatus, delay time.Duration) map[string]Event {
+	list, complete := problems.Alarms(list, n.node, n.cluster.InTouch())
+	services := sync.OnceValues(func() (problems.ServiceStates, error) { return n.cluster.Services(ctx) })
+	now, sent := time.Now(), n.Ledger()
 	events, larger := map[string]Event{}, newMasks(list)
-	for id, e := range sent {
-		if complete && e.Event == Opened && !larger.hide(e.Problem) {
-			events[id] = Event{Event: Closed, Problem: e.Problem}
-		}
-	}
 	for _, p := range list {
 		if p.Kind != problems.KindNotificationFailed {
 			events[p.ID] = Event{Event: Opened, Problem: p}
+		}
+		if p.IsOutage() {
+			n.flaps.see(p, now, delay, services)
+		}
+	}
+	if complete {
+		n.flaps.endUnseen(now, delay, services)
+	} else {
+		n.blind = now
+	}
+	n.flaps.holdOpen(events)
+	for id, last := range sent {
+		_, open := events[id]
+		if open || !complete || !awaitsEnd(last) || larger.hide(last.Problem) {
+			continue
+		}
+		if e, err := closing(last, status, services); err == nil {
+			events[id] = e
 		}
 	}
 	maps.DeleteFunc(events, func(id string, e Event) bool { return says(sent[id], e) })
@@ -283,37 +314,31 @@ func newMasks(list []problems.Problem) masks {
 // taken its place. It is not resolved until that one is.
 func (m masks) hide(p problems.Problem) bool {
 	return m.hosts[p.Node] || slices.ContainsFunc(p.Nodes, func(node string) bool { return m.hosts[node] }) ||
-		p.Kind == problems.KindServiceDown && m.services[p.Service]
+		p.IsOutage() && p.Container == "" && m.services[p.Service]
 }
 
 // compare starts the delay of each new difference, and drops those that ended within theirs.
-func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
-	list, complete := problems.Alarms(list, n.node, n.cluster.InTouch())
-	now, events := time.Now(), differences(list, complete, n.Ledger())
-	members := n.cluster.Members()
-	left := leftHosts(members)
+func (n *Notifier) compare(ctx context.Context, list []problems.Problem, delay time.Duration) {
+	status := hostStatus{}
+	for _, m := range n.cluster.Members() {
+		status[m.Name] = m.Status
+	}
+	events, now := n.differences(ctx, list, status, delay), time.Now()
 	maps.DeleteFunc(n.pending, func(id string, c *change) bool {
-		return c.next.IsZero() && events[id].Event != c.Event.Event || now.Sub(c.due) > giveUpAfter
+		return c.next.IsZero() && !c.isLike(events[id]) || now.Sub(c.due) > giveUpAfter
 	})
 	for id, e := range events {
 		c := n.pending[id]
 		if c == nil {
-			c = &change{Event: e, began: now, due: now.Add(delay)}
+			c = &change{Event: e, began: now, due: now.Add(n.wait(e, status, delay))}
 			c.retry = newRetry()
-			if e.Problem.Kind == problems.KindNoLeader {
-				c.due = now.Add(max(delay, minNoLeaderDelay))
-			}
-			if e.Event == Closed && e.Problem.IsAbsence() &&
-				!slices.ContainsFunc(members, func(m berth.Member) bool { return m.Name == e.Problem.Node }) {
-				c.due = now.Add(max(delay, relistTime))
-			}
 			n.pending[id] = c
 		}
 		if c.Event.Event == e.Event {
-			c.Problem = e.Problem
+			c.Event = e
 		}
-		if c.next.IsZero() && e.Event == Closed && now.Sub(c.began) < rebootTime && leftWithHost(e.Problem, left) {
-			c.due = now.Add(max(delay, returnTime))
+		if c.next.IsZero() && e.Event == Closed && now.Sub(c.began) < rebootTime && leftWithHost(e, status) {
+			c.due = now.Add(max(n.wait(e, status, delay), returnTime))
 		}
 		if c.next.IsZero() && !now.Before(c.due) {
 			c.next = c.due
@@ -321,20 +346,26 @@ func (n *Notifier) compare(list []problems.Problem, delay time.Duration) {
 	}
 }
 
-// leftWithHost reports whether a problem is missing because its host has left, as a client does
-// when it shuts down. For a silent host that is the repair.
-func leftWithHost(p problems.Problem, left map[string]bool) bool {
-	return p.Kind != problems.KindHostSilent && left[p.Node]
-}
-
-func leftHosts(members []berth.Member) map[string]bool {
-	left := map[string]bool{}
-	for _, m := range members {
-		if m.Status == berth.MemberLeft || m.Status == berth.MemberLeaving {
-			left[m.Name] = true
-		}
+// wait returns how long a difference must last before it is sent.
+func (n *Notifier) wait(e Event, status hostStatus, delay time.Duration) time.Duration {
+	p := e.Problem
+	switch {
+	case p.Kind == problems.KindNoLeader:
+		return max(delay, minNoLeaderDelay)
+	case e.Flapping: // Its outages have added up to the delay.
+		return 0
+	case e.Event == Opened:
+		return delay
+	case p.IsAbsence() && status[p.Node] == berth.MemberNone:
+		return max(delay, relistTime)
+	case p.IsAbsence() && status.hasLeft(p.Node):
+		return delay
+	case e.isGone(): // A boot or a redeploy may bring the service back.
+		return max(delay, min(10*delay, rebootTime))
+	case n.ledger.last(p.ID).Flapping: // A new sender has to see the calm itself.
+		return max(delay, minCalm(delay)-time.Since(n.blind))
 	}
-	return left
+	return delay
 }
 
 // deliver sends what is due, the oldest first. After a failure the rest waits for the next step,

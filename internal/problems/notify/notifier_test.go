@@ -41,12 +41,13 @@ type datacenter struct {
 	cutOff string // the agent that reaches no leader
 	tags   map[string]string
 
-	listErr error
-	left    string // a member that has left
-	unseen  string // an agent of which gossip has not told the others yet
-	silent  string // an agent that responds to no other
-	waited  int    // requests to it
-	taken   func() // runs when the receiver has an event, before the sender knows that
+	services problems.ServiceStates // nil: the leader is of 0.5.0
+	listErr  error
+	left     string // a member that has left
+	unseen   string // an agent of which gossip has not told the others yet
+	silent   string // an agent that responds to no other
+	waited   int    // requests to it
+	taken    func() // runs when the receiver has an event, before the sender knows that
 
 	exchanges atomic.Int64 // of whole ledgers
 
@@ -111,6 +112,8 @@ func (a agent) Problems(context.Context) ([]problems.Problem, error) {
 	return a.list, a.listErr
 }
 
+func (a agent) Services(context.Context) (problems.ServiceStates, error) { return a.services, nil }
+
 func (a agent) Digest(_ context.Context, node string) (string, error) {
 	theirs, err := a.call(node, nil)
 	return theirs.Digest(), err
@@ -142,22 +145,25 @@ func (a agent) Tell(_ context.Context, node string, news Ledger) error {
 // hold keeps a list of problems for a time, and checks what is sent meanwhile.
 func (d *datacenter) hold(seconds int, want string, list ...problems.Problem) {
 	d.t.Helper()
-	d.list, d.sent = list, nil
+	d.sent = nil
+	d.pass(seconds, list...)
+	testutil.Equal(d.t, strings.Join(d.sent, ", "), want)
+}
+
+func (d *datacenter) pass(seconds int, list ...problems.Problem) {
+	d.list = list
 	for range seconds {
 		time.Sleep(pollInterval)
 		for _, n := range d.agents {
 			n.step(d.t.Context())
 		}
 	}
-	testutil.Equal(d.t, strings.Join(d.sent, ", "), want)
 }
 
-func TestNotifier_DelayAgainstFlapping(t *testing.T) {
+func TestNotifier_DelayAgainstHiccups(t *testing.T) {
 	simulate(t, func(d *datacenter) {
-		for range 3 {
-			d.hold(25, "", payDown)
-			d.hold(2, "")
-		}
+		d.hold(25, "", payDown)
+		d.hold(2, "")
 		d.hold(100, "a opened service-degraded", payWorn)
 		d.hold(25, "")
 		d.hold(100, "a opened service-down", payDown)

@@ -1,0 +1,119 @@
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"berth/internal/problems"
+)
+
+const (
+	flapOutages = 3
+	minDowntime = 8 * time.Second  // in all; the elections of a rolling restart take less
+	flapWindow  = 15 * time.Minute // outages that are further apart are unrelated
+)
+
+// flaps has the recent outages of services and hosts.
+type flaps map[flapKey]*flap
+
+// flapKey includes the state, because a service that is always degraded can flap between that and down.
+type flapKey struct {
+	subject, severity string
+	kind              problems.Kind
+}
+
+type flap struct {
+	id         string // under which it is sent
+	problem    problems.Problem
+	open       bool
+	seen       time.Time // when it was last open
+	outages    int
+	downtime   time.Duration
+	longestGap time.Duration
+	deployed   uint64 // of its service, at the end of the last outage
+	flapping   bool
+}
+
+// minCalm is how long a problem that has flapped must stay away at least.
+func minCalm(delay time.Duration) time.Duration { return max(10*delay, time.Minute) }
+
+// see notes that a problem is open.
+func (all flaps) see(p problems.Problem, now time.Time, delay time.Duration, services serviceLookup) {
+	key := flapKey{p.ID, p.Severity, p.Kind}
+	if p.Kind == problems.KindCrash { // A supervisor may create a new container after each crash.
+		key.subject = p.Node + "/" + p.Container
+	}
+	f := cmp.Or(all[key], &flap{seen: now})
+	if f.open {
+		f.downtime += now.Sub(f.seen)
+	} else {
+		f.outages++
+		f.downtime += stepInterval(delay)
+		f.longestGap = max(f.longestGap, now.Sub(f.seen))
+	}
+	f.problem, f.open, f.seen = p, true, now
+	all[key] = f
+	if f.outages >= flapOutages && f.downtime > max(delay, minDowntime) && !f.flapping {
+		f.discountRedeploy(services)
+		f.id, f.flapping = p.ID, f.outages >= flapOutages
+	}
+}
+
+// endUnseen ends the outages that see has not noted now, and forgets those that a calm has followed.
+func (all flaps) endUnseen(now time.Time, delay time.Duration, services serviceLookup) {
+	for key, f := range all {
+		if f.seen.Equal(now) {
+			continue
+		}
+		if f.open && !f.flapping {
+			f.discountRedeploy(services)
+		}
+		f.open = false
+		calm := flapWindow
+		if f.flapping {
+			calm = min(calm, 3*f.longestGap)
+		}
+		if now.Sub(f.seen) > max(calm, minCalm(delay)) {
+			delete(all, key)
+		}
+	}
+}
+
+// discountRedeploy starts the count again unless the instances are known to be those of the previous outage.
+func (f *flap) discountRedeploy(services serviceLookup) {
+	if f.problem.Service == "" || f.problem.Container != "" {
+		return
+	}
+	states, _ := services()
+	if deployed := states.Of(f.problem.Service).Deployed; deployed == 0 || deployed != f.deployed {
+		f.outages, f.deployed = 1, deployed
+		f.downtime, f.longestGap = 0, 0
+	}
+}
+
+// holdOpen makes each flapping problem one open event, in its worst state.
+func (all flaps) holdOpen(events map[string]Event) {
+	for _, f := range all {
+		if !f.flapping {
+			continue
+		}
+		p := f.problem
+		if p.ID != f.id {
+			delete(events, p.ID)
+		}
+		p.ID = f.id
+		p.Why = fmt.Sprintf("it keeps coming back, %d times so far; the last time, %s", f.outages, p.Why)
+		if e := events[p.ID]; e.Event != Opened || !outranks(e.Problem, p) {
+			events[p.ID] = Event{Event: Opened, Problem: p, Flapping: true}
+		}
+	}
+}
+
+// outranks orders the states of one problem: critical before warning, and host-silent before host-check.
+func outranks(a, b problems.Problem) bool {
+	if a.Severity != b.Severity {
+		return a.Severity == problems.Critical
+	}
+	return a.Kind > b.Kind
+}
