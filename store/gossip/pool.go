@@ -25,6 +25,7 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/signal"
 	"berth/store/internal/liveness"
+	"berth/store/member"
 )
 
 // Config of a Pool.
@@ -264,6 +265,11 @@ func (p *Pool) handle(ctx context.Context, e serf.Event, members []berth.Member)
 			}
 			bm := p.member(m)
 			if e.Type == serf.EventMemberReap {
+				if m.Status == serf.StatusFailed {
+					tags := map[string]string{member.TagReaped: "1"}
+					maps.Copy(tags, bm.Tags)
+					bm.Tags = tags
+				}
 				bm.Status = berth.MemberLeft
 				p.ids.release(m.Tags["id"], m.Name)
 			}

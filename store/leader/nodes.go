@@ -28,8 +28,28 @@ func (d *members) nodeUnknown(ctx context.Context, node string) error {
 	case up < staleGrace, up < min(forgetAfter, d.ReconnectAfter), up < d.ReconnectAfter && d.Expects != nil && d.Expects(node):
 		return d.nodeFailed(ctx, node)
 	}
+	return d.reap(ctx, node)
+}
+
+// reap removes a dead node. Its instances in use go one by one, so that the history says which services it took along.
+func (d *members) reap(ctx context.Context, node string) error {
+	have := d.State().Read().NodeNamed(node)
+	if have == nil {
+		return nil
+	}
+	drained := map[string]bool{} // by instance; "" is the node
+	for _, c := range have.Checks {
+		drained[c.ServiceID] = drained[c.ServiceID] || c.Type == berth.CheckMaintenance
+	}
+	var ops []berth.CatalogOp
+	for _, in := range have.Services {
+		if in.ID != berth.ConsulServiceID && !drained[""] && !drained[in.ID] {
+			gone := &berth.Deregistration{Node: node, ServiceID: in.ID}
+			ops = append(ops, berth.CatalogOp{Deregister: gone, Origin: berth.Origin{Text: member.ReapedText}})
+		}
+	}
 	d.Log.Info("deregistering a node that gossip has forgotten", "node", node)
-	return d.write(ctx, berth.CatalogOp{Deregister: &berth.Deregistration{Node: node}})
+	return d.write(ctx, append(ops, berth.CatalogOp{Deregister: &berth.Deregistration{Node: node}})...)
 }
 
 // nodeAlive registers the member's node, its serfHealth check and, for servers, the service consul, if they are missing in the
@@ -182,6 +202,9 @@ func (d *members) nodeLeft(ctx context.Context, m berth.Member) error {
 	}
 	if id := m.Tags["id"]; id != "" && have.Node.ID != "" && have.Node.ID != id {
 		return nil // the name belongs to another agent by now
+	}
+	if m.Tags[member.TagReaped] != "" {
+		return d.reap(ctx, m.Name)
 	}
 	d.Log.Info("member left, deregistering its node", "member", m.Name)
 	return d.write(ctx, berth.CatalogOp{Deregister: &berth.Deregistration{Node: m.Name}})

@@ -2,12 +2,15 @@ package telemetry
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
+	"berth"
 	"berth/daemon/internal/backup"
 	"berth/internal/problems"
 	"berth/store"
+	"berth/store/member"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -69,7 +72,10 @@ func (c *problemCollector) Collect(ch chan<- prometheus.Metric) {
 	for severity, n := range counts {
 		add(descProblems, n, severity)
 	}
-	for _, s := range result.Services {
+	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}
+	history, _, _ := c.store.History(ctx, berth.HistoryFilter{}, stale) // The registered services are shown in any case.
+	hasRoster := slices.ContainsFunc(c.store.Members(false), member.EnforcesCertificates)
+	for _, s := range append(reapedServices(history, result, hasRoster), result.Services...) {
 		add(descDown, bit(s.Down), s.Name)
 		add(descInstances, float64(s.Healthy), s.Name, "healthy")
 		add(descInstances, float64(s.Failing), s.Name, "failing")
