@@ -52,6 +52,7 @@ func (s *schedule) keepAgreement() {
 		return
 	}
 	s.checkProposals()
+	s.checkOneCluster()
 	pairs := map[pairKey]pair{}
 	for _, dc := range s.datacenters {
 		for _, h := range dc.members {
@@ -65,7 +66,7 @@ func (s *schedule) keepAgreement() {
 	}
 	a.beat, a.next, a.pairs = a.beat+1, time.Now().Add(beatEvery), pairs
 	for _, h := range those(s.hosts, (*host).Running) {
-		if err := h.process.Load().agent.Replace(berth.SourceConfig, definitions(a.beat)); !errors.Is(err, berth.ErrClosed) {
+		if err := h.process.Load().agent.Replace(berth.SourceConfig, h.definitions(a.beat)); !errors.Is(err, berth.ErrClosed) {
 			testutil.NoError(s.t, err) // a removed host has stopped its agent
 		}
 	}

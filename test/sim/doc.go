@@ -11,6 +11,8 @@
 //   - no running agent's view for DNS gets an instance back that its host has replaced, which is checked every 50 ms;
 //   - while each step also changes a domain, no unproven name displaces a wildcard, and in the end each host's DNS
 //     follows the domain and the proofs;
+//   - whenever the cluster has settled, each name that a fault has emptied has a problem, and no problem names a healthy
+//     host or service; even during a fault, no server takes a member for a host of another cluster;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
 //   - after a mistaken recovery all sides report the fork first, and its remedies leave one cluster, with each acknowledged

@@ -42,6 +42,9 @@ var faults = []fault{
 		lossy := memnet.Link{Loss: 0.05 + 0.35*s.rnd.Float64()}
 		s.impair(s.victim(), s.hosts, lossy, lossy)
 	}},
+	{"connections stall", func(s scene) {
+		s.impair(s.victim(), s.hosts, memnet.Stalled, pick(s.rnd, []memnet.Link{{}, {}, memnet.Stalled}))
+	}},
 	{"delay", func(s scene) { s.impair(s.victim(), s.hosts, s.slow(), s.slow()) }},
 }
 

@@ -34,6 +34,9 @@ type host struct {
 	index    int
 	outages  int // faults that keep it down
 	process  atomic.Pointer[process]
+
+	started    time.Time
+	failsCheck bool // of the service that only this host has
 }
 
 // process is a host's agent from one start to its end.
@@ -67,6 +70,7 @@ func (h *host) start() {
 	h.dc.starting = func() { h.wire(p) }
 	h.dc.Start(h.index)
 	h.process.Store(p)
+	h.started = time.Now()
 }
 
 // wire adds the other components to a store that is about to run.
@@ -76,7 +80,7 @@ func (h *host) wire(p *process) {
 		Logger: log, Node: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, Address: h.IP, Catalog: s,
 	})
 	testutil.NoError(t, err)
-	testutil.NoError(t, local.Replace(berth.SourceConfig, definitions(h.schedule.agreement.beat)))
+	testutil.NoError(t, local.Replace(berth.SourceConfig, h.definitions(h.schedule.agreement.beat)))
 	store.LiveOf(s).SpeakFor(local)
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {

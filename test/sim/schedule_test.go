@@ -74,6 +74,7 @@ func (s *schedule) run() {
 	for _, dc := range s.datacenters {
 		s.audit(dc)
 		s.addAndUndoDomain(dc)
+		s.emptyNames(dc)
 	}
 	for _, h := range except(s.hosts, s.members()...) { // testcluster would compare their states too
 		h.dc.Stop(h.index)
@@ -157,6 +158,7 @@ func (s *schedule) endFaults() {
 func (s *schedule) settle(dc *datacenter) {
 	s.endFaults()
 	s.await("settle", dc.allVote)
+	s.await("list the true problems", dc.tellsTheTruth)
 }
 
 func (s *schedule) await(what string, done func() error) {

@@ -24,10 +24,14 @@ type Link struct {
 	Jitter time.Duration // each packet takes up to this much longer
 
 	NoConnect bool // no connection begins in this direction, as behind a stateful firewall
+	Stall     bool // connections open, but their data is lost, as with a wrong MTU
 }
 
 // Cut is a link that carries nothing.
 var Cut = Link{Loss: 1}
+
+// Stalled is a link that carries datagrams and the opening of connections, and nothing else.
+var Stalled = Link{Stall: true}
 
 type route struct{ from, to netip.Addr }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -99,7 +100,8 @@ func (c *conn) deliver() {
 	if len(c.inFlight) == 0 || c.closed && c.peer.closed {
 		return
 	}
-	if c.net.lost(c.local.Addr(), c.peer.local.Addr()) {
+	from, to := c.local.Addr(), c.peer.local.Addr()
+	if c.net.lost(from, to) || slices.ContainsFunc(c.net.faults[route{from, to}], func(l *Link) bool { return l.Stall }) {
 		c.retransmit()
 		return
 	}
