@@ -28,6 +28,9 @@ func (t *Table) ignoredWhy(full string) string {
 func (d *decoder) unknown(key *yaml.Node, p place) {
 	full := join(p.path, key.Value)
 	if why := d.table.ignoredWhy(full); why != "" {
+		if meant := d.table.meantInOpenSection(full); meant != "" {
+			why = "there is no such key, did you mean " + meant + "?"
+		}
 		d.warn(key.Line, "%s is ignored: %s", full, why)
 		return
 	}
@@ -41,6 +44,20 @@ func (d *decoder) unknown(key *yaml.Node, p place) {
 		hint = fmt.Sprintf(", did you mean %s?", hint)
 	}
 	d.fail(key.Line, "invalid config key %s%s", full, hint)
+}
+
+// meantInOpenSection returns the option that a key resembles, if its section ignores every unknown key. Elsewhere an
+// ignored key is one of Consul's, and no misspelling.
+func (t *Table) meantInOpenSection(full string) string {
+	dot := strings.LastIndexByte(full, '.')
+	if dot < 0 || t.ignoredWhy(full[:dot]+".*") == "" {
+		return ""
+	}
+	section := strings.ToLower(full[:dot])
+	if meant := nearest(full[dot+1:], t.inside[section]); meant != "" {
+		return meant + " in the section " + section
+	}
+	return ""
 }
 
 // nearest is the word most like s, or "" when none is like it.
