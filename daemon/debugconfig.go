@@ -210,6 +210,9 @@ type liveDebugConfig struct {
 func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
 	fields := maps.Clone(l.atStart)
 	fields["DNSRecursors"] = hostreport.Recursors(l.d.reloader.Applied())
+	if keys := l.d.reloader.NeedsRestart(); len(keys) > 0 {
+		fields["NeedsRestart"] = keys
+	}
 	if l.d.dns != nil {
 		fields["DNSAddrs"] = dnsAddrs(l.d.cfg.Addrs.DNS, l.d.dns.Addrs())
 	}

@@ -207,3 +207,19 @@ func TestRestart_IsNoLeaveUnlessConfigured(t *testing.T) {
 	testutil.Equal(t, u.Stop(syscall.SIGUSR2), 0)
 	server.awaitInstances("web")
 }
+
+func TestStatus_ShowsAPendingRestart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	u := newStoringUnit(t, "-server", "-bootstrap-expect", "1", "-config-dir", dir)
+	u.want("kv", "put", "started")
+	pendingAfter := func(config string) bool {
+		testutil.NoError(t, os.WriteFile(filepath.Join(dir, "c.yaml"), []byte(config), 0o600))
+		u.want("reload")
+		status := berthCommand(t, []string{"BERTH_HTTP_ADDR=" + u.ip + ":18500"}, "", "status")
+		return strings.Contains(status.stdout, "a restart, to apply disable_coordinates\n")
+	}
+	testutil.Equal(t, pendingAfter("disable_coordinates: true"), true)
+	testutil.Equal(t, pendingAfter("disable_coordinates: true\nlog_level: warn"), true)
+	testutil.Equal(t, pendingAfter("log_level: warn"), false)
+}

@@ -9,6 +9,7 @@ Configure an agent with ` + "`-dev`" + `, files, environment variables and flags
 Later values replace earlier ones; lists are appended and maps merged. A list that you set replaces its default.
 ` + "`berth validate FILE...`" + ` checks files.
 ` + "`berth reload`" + ` or SIGHUP applies the keys marked reloadable, or nothing if a file has an error. Other keys need a restart.
+After a reload, ` + "`berth status`" + ` names those that wait for one.
 
 Durations look like ` + "`10s`, `5m`, `12h`, `1d` or `2w`" + `.
 Addresses may be go-sockaddr templates such as ` + "`{{ GetInterfaceIP \"eth0\" }}`" + `.

@@ -60,4 +60,5 @@ type AgentDebugConfig struct {
 	DNSDomain, DNSAltDomain string
 	DNSOnlyPassing          bool
 	AllowHosts              []string `json:"registrator.allow_hosts"`
+	NeedsRestart            []string `json:",omitempty"` // as in Reloaded
 }

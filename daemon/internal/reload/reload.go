@@ -66,6 +66,12 @@ func New(cfg Config) *Reloader { return &Reloader{cfg: cfg, succeeded: make(chan
 // Applied returns the configuration of the last successful reload, or else that of the start.
 func (r *Reloader) Applied() *options.Config { return cmp.Or(r.applied.Load(), r.cfg.AtStart) }
 
+// NeedsRestart returns the keys that the last successful reload has found changed, and that only a restart applies.
+func (r *Reloader) NeedsRestart() []string {
+	late, restart := r.cfg.AtStart.Changed(r.Applied())
+	return append(restart, slices.DeleteFunc(late, func(key string) bool { return !r.unopened(key) })...)
+}
+
 // Ended returns a channel that is closed at the end of the next reload, whatever its result.
 func (r *Reloader) Ended() <-chan struct{} { return r.ended.Wait() }
 
@@ -97,12 +103,8 @@ func (r *Reloader) Reload() (*apitypes.Reloaded, error) {
 		f()
 	}
 	applied, _ := r.Applied().Changed(next)
-	late, restart := r.cfg.AtStart.Changed(next)
-	out := &apitypes.Reloaded{
-		Applied:      slices.DeleteFunc(applied, r.unopened),
-		NeedsRestart: append(restart, slices.DeleteFunc(late, func(key string) bool { return !r.unopened(key) })...),
-	}
 	r.applied.Store(next)
+	out := &apitypes.Reloaded{Applied: slices.DeleteFunc(applied, r.unopened), NeedsRestart: r.NeedsRestart()}
 	signal.Wake(r.succeeded)
 	for _, w := range next.Warnings {
 		r.cfg.Log.Warn(w)

@@ -58,6 +58,8 @@ type hostOverview struct {
 	Resolver  *doctor.Installation
 	Errors    []string `json:",omitempty"` // in /etc/berth, which fail a start or a reload
 	Instances tally
+
+	NeedsRestart []string `json:",omitempty"` // the options that a reload could not apply
 }
 
 type clusterOverview struct {
@@ -230,6 +232,7 @@ func (o *overview) readSelf(e *cli.Env) {
 	if self.Stats["consul"]["server"] == "true" {
 		h.Role = "server"
 	}
+	h.NeedsRestart = self.DebugConfig.NeedsRestart
 	h.Docker = "off"
 	if docker, on := self.Stats["docker"]; on {
 		h.Docker = o.dockerState(e, docker["connected"] == "false")

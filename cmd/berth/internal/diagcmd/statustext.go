@@ -106,6 +106,9 @@ func (o *overview) printHost(e *statusScreen) {
 	}
 	e.statusLine("Name", h.Name)
 	e.statusLine("Agent", fmt.Sprintf("%s at %s, berth %s", h.Role, h.Address, h.Version))
+	if len(h.NeedsRestart) > 0 {
+		e.statusLine("Pending", "a restart, to apply "+strings.Join(h.NeedsRestart, ", "))
+	}
 	e.statusLine("Docker", cmp.Or(h.Docker, o.unknown("Docker")))
 	dns := "off"
 	if len(h.DNS) > 0 {
