@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The packaged unit restarts without a pause. Then systemd queues the next start before it runs
+// A unit that was copied from 0.5.0 or earlier restarts without a pause. Then systemd queues the next start before it runs
 // the jobs that wait for this one, so an agent that fails again and again would keep Docker from
 // ever starting. A descriptor with this name is in the store from a start until it has succeeded.
 // A process that inherits it reports ready at once, which lets the boot go on.

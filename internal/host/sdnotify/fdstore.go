@@ -53,7 +53,9 @@ func claimStore(socket Socket) *FDStore {
 	if pid != strconv.Itoa(os.Getpid()) || count != strconv.Itoa(len(list)) {
 		list = nil
 	}
-	s.beginStart(slices.Contains(list, startingName))
+	if takeVariable("RESTART_PAUSES") == "" { // the packaged unit sets it, and needs no mark
+		s.beginStart(slices.Contains(list, startingName))
+	}
 	for i, stored := range list {
 		unix.CloseOnExec(firstFD + i)
 		escaped, ours := strings.CutPrefix(stored, namePrefix)
