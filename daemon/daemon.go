@@ -15,7 +15,6 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"berth"
@@ -27,6 +26,7 @@ import (
 	"berth/daemon/internal/deregistration"
 	"berth/daemon/internal/dnslisten"
 	"berth/daemon/internal/dnsview"
+	"berth/daemon/internal/early"
 	"berth/daemon/internal/eventfilter"
 	"berth/daemon/internal/explainer"
 	"berth/daemon/internal/gcpace"
@@ -122,8 +122,7 @@ type daemon struct {
 // A signal to reload or restart that comes during a start waits for its end. The
 // error is a *config.Error when the configuration is wrong.
 func Run(ctx context.Context, sources options.Sources, ui io.Writer) error {
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGHUP, syscall.SIGUSR1, restartSignal)
+	signals := early.Signals()
 	defer signal.Stop(signals)
 	raiseBindRight() // before Load, which chooses port 53 only if it can be bound
 	for {

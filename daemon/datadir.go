@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"time"
 
 	"berth/daemon/options"
@@ -42,6 +43,8 @@ func (d *daemon) awaitRoom(ctx context.Context, why error) error {
 	if err != nil {
 		return dnsFailure(err)
 	}
+	ctx, cancel := signal.NotifyContext(ctx, restartSignal) // nothing else acts on it until the start has ended
+	defer cancel()
 	// A full disk must not hold up the boot. Without a status an upgrade sends SIGTERM or SIGKILL,
 	// which also end this wait.
 	logNotify(d.log, d.systemd.Ready())

@@ -343,7 +343,7 @@ func EnrollAgent(e *cli.Env, sources *options.Sources) error {
 		return nil
 	}
 	// As the first process of a container, this one gets only the signals that it asks for.
-	ctx, stop := signal.NotifyContext(e.Ctx, syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(e.Ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGUSR2)
 	defer stop()
 	return hostinit.Agent(ctx, sources, token, plain.NewWriter(e.Stderr))
 }
