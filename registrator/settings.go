@@ -56,7 +56,7 @@ func (s *state) logDropped(rec *record, dropped []string) {
 func (s *state) host() labels.Host {
 	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
 		Docker: s.info.dockerMajor(), Podman: s.info.podman, Self: s.info.self,
-		Interface: interfaceAddrs, Bridges: bridgeAddrs}
+		Interface: interfaceAddrs, Bridges: bridgeAddrs, Has: hostsockets.IsHost}
 }
 
 // interfaceAddrs returns the addresses of one of the host's network interfaces.

@@ -93,7 +93,7 @@ func (r *Runners) New(def *berth.CheckDefinition, confined bool) (Runner, error)
 	case berth.CheckHTTP:
 		return r.newHTTP(def, confined, outputMax)
 	case berth.CheckTCP:
-		return &tcpRunner{to(def.TCP, def.TCPUseTLS)}, nil
+		return &tcpRunner{endpoint: to(def.TCP, def.TCPUseTLS), backend: to(def.Backend, false)}, nil
 	case berth.CheckUDP:
 		return &udpRunner{to(def.UDP, false), cmp.Or(def.Timeout.D(), silentWait)}, nil
 	case berth.CheckGRPC:

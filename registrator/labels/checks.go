@@ -137,7 +137,9 @@ func (cb *checkBuilder) kind(key string) bool {
 	case "ttl":
 		return cb.ttl(value)
 	case "tcp":
-		return cb.connect(key, value, &cb.c.TCP)
+		ok := cb.connect(key, value, &cb.c.TCP)
+		cb.c.Backend = cb.b.behind(cb.c.TCP)
+		return ok
 	case "udp":
 		return cb.connect(key, value, &cb.c.UDP)
 	case "grpc":

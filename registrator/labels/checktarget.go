@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 )
@@ -108,4 +109,41 @@ func (l *locator) hostSockets() map[Socket]bool {
 		}
 	}
 	return l.boundTo
+}
+
+// behind returns the container's own socket behind a published TCP port, or "" if berth has no link to it.
+func (l *locator) behind(published string) string {
+	at, err := netip.ParseAddrPort(published)
+	i := slices.IndexFunc(l.ownNetworks(), func(n Network) bool { return l.forwardsTo(n, at.Addr()) })
+	if err != nil || i < 0 {
+		return ""
+	}
+	n := l.ownNetworks()[i]
+	ip := cmp.Or(n.IPv4, n.IPv6)
+	if at.Addr().Is6() { // docker-proxy changes the family only if it must
+		ip = cmp.Or(n.IPv6, n.IPv4)
+	}
+	outer := Socket{at.Addr(), Port{int(at.Port()), "tcp"}}
+	for p, bound := range l.net.Ports {
+		if slices.ContainsFunc(bound, func(s Socket) bool { return l.reachable(s) == outer }) {
+			return Socket{ip, p}.String()
+		}
+	}
+	return ""
+}
+
+// forwardsTo reports whether ports on an address of the host lead into n, and berth is on that network's link. With a
+// remote engine, the container's address may be that of another container here.
+func (l *locator) forwardsTo(n Network, published netip.Addr) bool {
+	switch {
+	case n.Internal, n.onLAN(), n.Overlay():
+		return false
+	case l.host.bridged():
+		return l.host.inNetwork(n)
+	case l.host.Has == nil || !l.host.Has(published):
+		return false
+	case n.IPv4.IsValid():
+		return l.host.Has(n.Gateway)
+	}
+	return n.IPv6.IsValid()
 }

@@ -86,6 +86,8 @@ type Host struct {
 	TraefikDefines func(name string) bool
 	// Bridges returns the host's addresses on the engine's bridges. It may be nil.
 	Bridges func() []netip.Addr
+	// Has reports whether an address is one of this machine's. It may be nil.
+	Has func(netip.Addr) bool
 	// Interface returns the addresses of one of the host's network interfaces.
 	Interface func(name string) ([]netip.Addr, error)
 }
