@@ -1,6 +1,7 @@
 package registrator
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"time"
@@ -44,4 +45,10 @@ func (r *Registrator) unwatchAll() {
 		}
 	})
 	r.exits.Wait()
+}
+
+// inCgroup reports whether the process belongs to the container, which proves that the engine is on this machine.
+func inCgroup(pid int, id string) bool {
+	group, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid)) // a process that is hidden proves nothing
+	return strings.Contains(string(group), id)
 }

@@ -21,8 +21,7 @@ func openExit(pid int, id string) *os.File {
 	if err != nil {
 		return nil
 	}
-	group, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid)) // read after the file was opened: now pid cannot belong to a new process
-	if err != nil || !bytes.Contains(group, []byte(id)) || exited(uintptr(fd)) {
+	if !inCgroup(pid, id) || exited(uintptr(fd)) { // read after the file was opened: now pid cannot belong to a new process
 		_ = unix.Close(fd)
 		return nil
 	}

@@ -172,7 +172,8 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 		}
 		out := make([]berth.ServiceDefinition, 0, len(p.settings.Instances))
 		for i := range p.settings.Instances {
-			out = append(out, s.defineInstance(&p.settings.Instances[i], p.critical(), rec.health))
+			in := &p.settings.Instances[i]
+			out = append(out, s.defineInstance(in, cmp.Or(p.critical(), s.lostOutput(rec, in)), rec.health))
 		}
 		return append(out, s.defineProxied(rec, p.settings.Proxied, p.critical(), now)...)
 	}

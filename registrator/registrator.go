@@ -49,6 +49,7 @@ type shared struct {
 	dirty     *dirtySet
 	relist    trigger        // list the containers now
 	reconnect trigger        // the event stream is not complete
+	newSocket trigger        // an instance has an address that lostLoop has not examined
 	exits     sync.WaitGroup // goroutines of watchExit
 
 	worked     signal.Broadcast // see Watch
@@ -82,7 +83,7 @@ func New(cfg Config) (*Registrator, error) {
 	}
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
-	sh.news = newTrigger()
+	sh.news, sh.newSocket = newTrigger(), newTrigger()
 	sh.addresses.changed = cfg.AddressChanged
 	sh.loadTopology()
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
@@ -117,6 +118,7 @@ func (r *Registrator) Run(ctx context.Context) error {
 	g.Go(func() error { return r.watcher.connectLoop(gctx) })
 	g.Go(func() error { return r.saveLoop(gctx) })
 	g.Go(func() error { return r.probeLoop(gctx) })
+	g.Go(func() error { return r.lostLoop(gctx) })
 	g.Go(func() error { return r.loop(gctx) })
 	err = g.Wait()
 	r.trials.Wait()

@@ -34,6 +34,8 @@ type state struct {
 
 	nodeAddr, nodeAddr6 netip.Addr // of this host; invalid: none
 
+	lost map[labels.Socket]string // the last result of lostaddr.Host.Examine
+
 	engineState
 	inspectQueue
 	listState

@@ -235,7 +235,8 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	if problem != "" {
 		return reasonBadID, problem
 	}
-	s := Instance{port: a.port, Endpoint: a.target.endpoint}
+	s := Instance{port: a.port, Endpoint: a.target.endpoint, At: a.target.at}
+	s.Bound = slices.Contains(b.bindings(a.port), s.At)
 	def := &s.Definition
 	*def = berth.ServiceDefinition{ID: id, Name: name.dns, Address: a.target.at.IP.String(), Port: a.target.at.Port.Number, TaggedAddresses: a.target.tagged}
 	ways, told := b.ways(a)

@@ -71,6 +71,8 @@ type Instance struct {
 	UseHealth  bool                   // the image's HEALTHCHECK counts
 	Heartbeat  *berth.CheckDefinition // TTL check that passes while the container runs
 	Endpoint   Socket                 // of the container itself, where checks go; zero: nowhere
+	At         Socket                 // where it is registered
+	Bound      bool                   // the port is published on the very address of At, and not on a wildcard
 	port       Port
 }
 

@@ -1,0 +1,97 @@
+package registrator
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"berth/internal/backoff"
+	hostsockets "berth/internal/host/sockets"
+	"berth/internal/text/plain"
+	"berth/registrator/internal/lostaddr"
+	"berth/registrator/labels"
+)
+
+// lostLoop keeps state.lost up to date. The engine shows a binding as before when the host has lost its address.
+func (r *Registrator) lostLoop(ctx context.Context) error {
+	s := &r.state
+	for backoff.SleepOr(ctx, addressPoll, r.newSocket) == nil {
+		var sockets map[labels.Socket]bool
+		r.locked(func() { sockets = s.registeredSockets() })
+		if len(sockets) == 0 {
+			continue
+		}
+		own := hostsockets.HostAddrs()
+		host := lostaddr.Host{Addrs: own, Current: func() string { return r.cfg.currentAddress(own) }, Dial: r.cfg.Probe}
+		lost := host.Examine(ctx, sockets)
+		r.locked(func() {
+			if ctx.Err() == nil && !maps.Equal(lost, s.lost) {
+				s.setLost(lost)
+			}
+		})
+		_ = backoff.Sleep(ctx, time.Second) // many new containers share the next round
+	}
+	return nil
+}
+
+func (s *state) setLost(lost map[labels.Socket]string) {
+	s.lost = lost
+	for _, rec := range s.records {
+		if rec.running() {
+			s.settle(rec, time.Now())
+		}
+	}
+	s.dirty.added.fire()
+}
+
+// registeredSockets returns the argument of lostaddr.Host.Examine.
+func (s *state) registeredSockets() map[labels.Socket]bool {
+	sockets := map[labels.Socket]bool{}
+	for _, rec := range s.records {
+		if p, ok := rec.phase.(*running); ok {
+			for _, in := range p.settings.Instances {
+				sockets[in.At] = sockets[in.At] || in.Bound && s.sharesHost(p)
+			}
+		}
+	}
+	return sockets
+}
+
+// sharesHost reports whether this process is known to see the interfaces on which the container's ports are published.
+func (s *state) sharesHost(p *running) bool {
+	if self := s.info.self; self != nil {
+		return self.Mode == "host" && !s.info.rootless
+	}
+	return p.exit != nil || inCgroup(p.c.state.pid, p.c.ID) // kernels before 5.10 cannot watch the process
+}
+
+// lostOutput says that the instance's address is lost, or returns "". Until the address has been examined, the verdict in
+// docker.json holds, so that a restart of the agent does not put the instance back into DNS.
+func (s *state) lostOutput(rec *record, in *labels.Instance) string {
+	if output, examined := s.lost[in.At]; examined {
+		return output
+	}
+	s.newSocket.fire()
+	for _, def := range rec.defs {
+		for _, c := range def.Checks {
+			if def.ID == in.Definition.ID && strings.HasPrefix(c.Output, lostaddr.Prefix+in.At.IP.String()+" ") {
+				return c.Output
+			}
+		}
+	}
+	return ""
+}
+
+// currentAddress names the node's address, or the host's others if that is lost too, as with -dev or advertise_addr.
+func (c *Config) currentAddress(own []netip.Addr) string {
+	bridges := bridgeAddrs()
+	own = slices.DeleteFunc(slices.Clone(own), func(a netip.Addr) bool { return !a.IsGlobalUnicast() || slices.Contains(bridges, a) })
+	if node := cmp.Or(c.nodeAddresses()); slices.Contains(own, node) {
+		return node.String()
+	}
+	return cmp.Or(plain.Some(own, 2, netip.Addr.String), "no other address")
+}

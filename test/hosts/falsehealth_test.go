@@ -1,0 +1,99 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"fmt"
+	"testing"
+
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
+)
+
+// hasStatus is the script that succeeds if the instance of each service has that status.
+func hasStatus(status string, services ...string) (script string) {
+	for _, name := range services {
+		script += fmt.Sprintf("berth instances %s | grep -w %s\n", name, status)
+	}
+	return script
+}
+
+// TestFalseHealth_LostAddress moves a host that runs the README's first example to another address.
+func TestFalseHealth_LostAddress(t *testing.T) {
+	l := lab.New(t)
+	h := l.Cluster(1)[0]
+	next, floating, absent := l.Address(101), l.Address(102), l.Address(103)
+	run := func(name, flags string) string {
+		return fmt.Sprintf("docker run -d --restart always --name %s -l SERVICE_8080_NAME=%[1]s %s --entrypoint /webapp webapp -abrupt 8080\n",
+			name, flags)
+	}
+	other := l.NewHost(2)
+	other.Await("docker info")
+	other.Sh("ip address add " + floating + "/24 dev eth0; systemd-run /shared/webapp 8082")
+	h.Await("curl -sS http://" + floating + ":8082")
+	l.ReadTutorial("docs/calling.md").Run("sysctl", h)
+	h.Sh(run("web", "-p "+h.IP+":8080:8080") + run("wildcard", "-p 8081:8080") + run("floating", "-p "+floating+":8082:8080") +
+		run("nat", "-p 8083:8080 -l SERVICE_IP="+absent) + run("labelled", "-p 8084:8080 -l SERVICE_IP="+h.IP))
+	unharmed := hasStatus("passing", "wildcard", "floating", "nat")
+	h.Await(hasStatus("passing", "web", "labelled") + unharmed)
+
+	h.Sh("ip address del " + h.IP + "/24 dev eth0; ip address add " + next + "/24 dev eth0")
+	words := " | tr -s ' \\n' ' ' | grep 'lost " + h.IP + " and has " + next + ": correct PRIVATE_IP'\n"
+	h.Await("berth instances wildcard | grep -F " + next + "\n" + hasStatus("critical", "web", "labelled") + unharmed)
+	h.Await("berth explain web" + words + "berth doctor" + words)
+	t.Log(h.Sh("berth explain web || true"))
+	h.Sh("systemctl restart berth; for i in $(seq 50); do if getent hosts web.service.consul; then exit 1; fi; sleep 0.1; done")
+
+	h.Sh("ip address add " + h.IP + "/24 dev eth0")
+	h.Await(hasStatus("passing", "web", "labelled") + unharmed)
+
+	// The reboot takes the second address away.
+	h.Sh(run("second", "-p "+next+":8085:8080"))
+	h.Reboot()
+	h.Await(hasStatus("critical", "second") + hasStatus("passing", "web") + unharmed)
+}
+
+// TestFalseHealth_DockerProxy has docker-proxy accept the connections of TCP checks.
+func TestFalseHealth_DockerProxy(t *testing.T) {
+	const closer = `python3 -c 'import socket
+s = socket.create_server(("", 80))
+while True: s.accept()[0].close()'`
+	h := lab.New(t).Cluster(1, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0")[0]
+	h.Sh("systemctl stop berth; ip address add fd00:93::1/128 dev lo; systemd-run berth agent -dev")
+	for name, flags := range map[string]string{"four": "-p 80", "six": "-p [fd00:93::1]::80 -l SERVICE_ADDRESS_FAMILY=ipv6"} {
+		h.Sh("docker run -d -v /usr:/usr:ro -l SERVICE_CHECK_TCP=true -l SERVICE_CHECK_INTERVAL=1s -l SERVICE_NAME=" + name +
+			" --name " + name + " " + flags + " glibc sleep 1000")
+		refused := hasStatus("critical", name) + "curl -sS 127.0.0.1:8500/v1/health/checks/" + name + " | grep 'refused by the container'"
+		h.Await(refused)
+		h.Sh("docker exec -d " + name + " " + closer)
+		h.Await(hasStatus("passing", name))
+		h.Sh("kill $(docker top " + name + " | awk '/python3/ {print $2}')")
+		h.Await(refused)
+	}
+}
+
+// TestFalseHealth_Unit reloads and restarts the unit with files that it cannot apply.
+func TestFalseHealth_Unit(t *testing.T) {
+	h := lab.New(t).Cluster(1)[0]
+	h.Sh("echo 'disable_coordinates: true' >/etc/berth/late.yaml; systemctl reload berth; berth status | grep 'restart.*disable_coordinates'")
+	h.Await("berth doctor")
+	h.Sh("systemctl restart berth; berth status >status; ! grep disable_coordinates status")
+
+	const lastActive = "systemctl show --value -p ActiveEnterTimestampMonotonic berth"
+	const allFail = `for pause in 0 0 0.1 0.2 0.3 0.5 0.7 1; do for verb in restart start; do
+		if systemctl $verb berth; then exit 1; fi; sleep $pause; done; done; `
+	before := h.Sh(lastActive)
+	h.Sh(typo + allFail + outsideOK)
+	testutil.Equal(t, h.Sh(lastActive), before)
+	h.Reboot()
+	h.Await("systemctl is-active multi-user.target")
+	h.Sh(allFail + "systemctl restart docker; " + outsideOK)
+	testutil.Equal(t, h.Sh(lastActive), "0")
+	h.Sh("rm /etc/berth/typo.yaml")
+	h.Await("systemctl is-active berth; " + bothWork)
+
+	// A copy of the unit from 0.5.0 must not hold Docker up either.
+	h.Sh(typo + "sed '/RESTART_PAUSES/d; s/^RestartSec=.*/RestartSec=0/' /lib/systemd/system/berth.service >/etc/systemd/system/berth.service")
+	h.Reboot()
+	h.Sh(outsideOK)
+}
