@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"berth/internal/backoff"
@@ -51,8 +52,8 @@ func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
 		}
 		s.addCrash(crash, c)
 	}
-	crash.Dismissed = crash.Dismissed && crash.StartError == c.state.startError
-	crash.StartError = c.state.startError
+	crash.Dismissed = crash.Dismissed && strings.HasSuffix(crash.StartError, c.state.startError)
+	crash.StartError = s.lostAtStart(c) + c.state.startError
 	s.save.fire()
 }
 

@@ -86,6 +86,23 @@ func (s *state) lostOutput(rec *record, in *labels.Instance) string {
 	return ""
 }
 
+// lostAtStart introduces the error of a start that has failed for a lost address, as after a reboot, or returns "".
+func (s *state) lostAtStart(c *inspected) string {
+	const cause = "cannot assign requested address"
+	own := hostsockets.HostAddrs()
+	bridged := s.info.self != nil && s.info.self.Mode != "host"
+	seesHost := !bridged && slices.Contains(own, cmp.Or(s.nodeAddr, s.nodeAddr6))
+	if !seesHost || !strings.Contains(c.state.startError, cause) {
+		return ""
+	}
+	for _, at := range slices.Concat(slices.Collect(maps.Values(c.Wanted))...) {
+		if at.IP.IsGlobalUnicast() && !slices.Contains(own, at.IP) {
+			return cause + ", since " + lostaddr.Output(at.IP, s.cfg.currentAddress(own)) + ". Docker says: "
+		}
+	}
+	return ""
+}
+
 // currentAddress names the node's address, or the host's others if that is lost too, as with -dev or advertise_addr.
 func (c *Config) currentAddress(own []netip.Addr) string {
 	bridges := bridgeAddrs()

@@ -31,7 +31,8 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 	other.Await("docker info")
 	other.Sh("ip address add " + floating + "/24 dev eth0; systemd-run /shared/webapp 8082")
 	h.Await("curl -sS http://" + floating + ":8082")
-	l.ReadTutorial("docs/calling.md").Run("sysctl", h)
+	const bindAny = "sysctl -w net.ipv4.ip_nonlocal_bind=1"
+	h.Sh(bindAny)
 	h.Sh(run("web", "-p "+h.IP+":8080:8080") + run("wildcard", "-p 8081:8080") + run("floating", "-p "+floating+":8082:8080") +
 		run("nat", "-p 8083:8080 -l SERVICE_IP="+absent) + run("labelled", "-p 8084:8080 -l SERVICE_IP="+h.IP))
 	unharmed := hasStatus("passing", "wildcard", "floating", "nat")
@@ -41,7 +42,6 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 	words := " | tr -s ' \\n' ' ' | grep 'lost " + h.IP + " and has " + next + ": correct PRIVATE_IP'\n"
 	h.Await("berth instances wildcard | grep -F " + next + "\n" + hasStatus("critical", "web", "labelled") + unharmed)
 	h.Await("berth explain web" + words + "berth doctor" + words)
-	t.Log(h.Sh("berth explain web || true"))
 	h.Sh("systemctl restart berth; for i in $(seq 50); do if getent hosts web.service.consul; then exit 1; fi; sleep 0.1; done")
 
 	h.Sh("ip address add " + h.IP + "/24 dev eth0")
@@ -50,6 +50,8 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 	// The reboot takes the second address away.
 	h.Sh(run("second", "-p "+next+":8085:8080"))
 	h.Reboot()
+	h.Await("berth doctor | grep 'lost " + next + " and has " + h.IP + ": correct PRIVATE_IP'") // Docker could not start it
+	h.Sh(bindAny + "; docker start second floating")
 	h.Await(hasStatus("critical", "second") + hasStatus("passing", "web") + unharmed)
 }
 

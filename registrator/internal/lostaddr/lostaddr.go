@@ -18,6 +18,12 @@ import (
 // Prefix begins the output for a lost address.
 const Prefix = "this host has lost "
 
+// Output names both addresses and the remedy.
+func Output(lost netip.Addr, current string) string {
+	const remedy = "correct PRIVATE_IP or whatever else names the old address, and recreate the container"
+	return fmt.Sprintf("%s%s and has %s: %s", Prefix, lost, current, remedy)
+}
+
 // dialTimeout is longer than the 3 s in which the kernel finds that no neighbour has an address.
 const dialTimeout = 4 * time.Second
 
@@ -56,8 +62,7 @@ func (h Host) Examine(ctx context.Context, sockets map[labels.Socket]bool) map[l
 			if h.unserved(ctx, at) {
 				mu.Lock()
 				defer mu.Unlock()
-				outputs[at] = fmt.Sprintf("%s%s and has %s: correct PRIVATE_IP or whatever else names the old address, "+
-					"and recreate the container", Prefix, at.IP, current())
+				outputs[at] = Output(at.IP, current())
 			}
 		})
 	}
