@@ -52,7 +52,7 @@ export function host(name) {
       : `Does not answer since ${clock(x.since)}, ${ago(x.since)}. What follows is what it said last.`),
     problemList(wrong),
     h('dl', { class: 'facts' }, facts.map(([k, v]) => h('div', {}, h('dt', {}, k), h('dd', {}, v)))),
-    !x.alive && section('What to do', h('p', {}, 'Start it, or its agent: it comes back by itself. If it is gone for good, on a server: ', copyable('berth remove ' + operand(x.name)), ' ',
+    !x.alive && section('What to do', h('p', {}, 'Start it, or its agent: it comes back by itself. Only if you know that it is gone for good, on a server: ', copyable('berth remove ' + operand(x.name)), ' ',
       button('Forget it...', 'operator write', () => forget(x), 'go'))),
     blind && !wrong.some((p) => p.Kind === 'docker-unreachable') && section('Containers are not known', h('p', {}, blind.text)),
     mine.length > 0 && section('Not registered', reasons(mine)),

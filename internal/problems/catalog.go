@@ -19,6 +19,7 @@ type catalog struct {
 	hosts    []failure           // those whose own check does not pass
 	troubled map[cause]*instance // those with a check that does not pass, under inInstance and inContainer
 	affected map[cause][]*instance
+	strict   int // how many hosts have only_passing
 }
 
 // instance is one with a check that does not pass.
@@ -49,6 +50,11 @@ func newCatalog(f *Facts) *catalog {
 		own := slices.DeleteFunc(slices.Clone(n.Checks), func(check *berth.Check) bool { return check.ServiceID != "" })
 		if check := choice.Cause(own); check != nil && !choice.IsDrain(check) {
 			c.hosts = append(c.hosts, failure{n.Node.Name, check})
+		}
+	}
+	for _, r := range f.Reports {
+		if r.OnlyPassing {
+			c.strict++
 		}
 	}
 	var troubled []*instance
@@ -89,7 +95,9 @@ func (c *catalog) service(name string) *service {
 func (c *catalog) addService(entries []*berth.HealthEntry) (troubled []*instance) {
 	s, claimed := c.service(entries[0].Service.Name), len(choice.Claiming(entries)) > 0
 	// The facts have a check for each host that has been silent for long enough, so the agent's first doubts do not count.
-	for i, a := range c.Rules.Remote().Assess(entries) {
+	rules := c.Rules.Remote()
+	rules.OnlyPassing = rules.OnlyPassing || c.strict > 0 // a name that is empty on one host is down
+	for i, a := range rules.Assess(entries) {
 		e := entries[i]
 		if e.Service.Meta[berth.MetaSource] != berth.SourceDocker {
 			s.notDocker = append(s.notDocker, e.Node.Name)

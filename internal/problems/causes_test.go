@@ -69,7 +69,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"pay-drained":  func() { f.check(2, berth.ServiceMaintenancePrefix+"one", "one", critical, "") },
 				"silent":       func() { f.silence(2) },
 				"host-warns":   func() { f.check(2, "load", "", berth.StatusWarning, "high") },
-				"only-passing": func() { f.Rules.OnlyPassing = true },
+				"only-passing": func() { f.Reports["b"].OnlyPassing = true },
 				"remote-alias": func() { shop(berth.CheckTarget{AliasNode: "C", AliasService: "one"}) },
 				"self-alias":   func() { shop(berth.CheckTarget{AliasService: "shop"}) },
 				"old-alias":    func() { shop(berth.CheckTarget{}) },

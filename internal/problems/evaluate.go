@@ -28,7 +28,7 @@ type Facts struct {
 // Service counts the instances of a service in one datacenter.
 type Service struct {
 	Name    string
-	Healthy int // passing or in warning
+	Healthy int // passing, or in warning unless a host has only_passing
 	Failing int // critical, or on a host that is silent or fails a check
 	Drained int // also those that are starting or stopping
 	Down    bool

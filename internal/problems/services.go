@@ -34,10 +34,10 @@ func (c *catalog) serviceProblems() (list []Problem) {
 		if all := s.Healthy + s.Failing + s.Drained; all > 1 {
 			share = fmt.Sprintf("%d of %d instances", len(failures), all)
 		}
-		if state == "warn" && len(s.failed) > 0 {
-			share += " (dns_config.only_passing)"
-		}
 		p.Why = fmt.Sprintf("checks %s for %s, on %s. %s", state, share, Names(p.Nodes), failures[0].output())
+		if state == "warn" && len(s.failed) > 0 && c.strict > 0 {
+			p.Why = fmt.Sprintf("dns_config.only_passing is set on %d of %d hosts, and %s", c.strict, len(c.Reports), p.Why)
+		}
 		if s.Down {
 			kind, p.Down = KindServiceDown, []string{s.Name}
 			p.Since = failures[len(failures)-1].since()

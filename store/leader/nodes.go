@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/choice"
 	"berth/store/member"
 )
 
@@ -39,7 +40,7 @@ func (d *members) reap(ctx context.Context, node string) error {
 	}
 	drained := map[string]bool{} // by instance; "" is the node
 	for _, c := range have.Checks {
-		drained[c.ServiceID] = drained[c.ServiceID] || c.Type == berth.CheckMaintenance
+		drained[c.ServiceID] = drained[c.ServiceID] || choice.IsDrain(c)
 	}
 	var ops []berth.CatalogOp
 	for _, in := range have.Services {

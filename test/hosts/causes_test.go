@@ -44,5 +44,6 @@ func TestCauses(t *testing.T) {
 		echo 'services: [{name: busy, check: {ttl: 1h, status: warning}}]' >>/etc/berth/strict.yaml; berth reload`)
 	a.Await("berth instances busy | grep 'not in DNS'")
 	a.Sh("getent hosts busy.service.consul. && exit 1; true")
-	onlyProblem("busy is down for the clients of " + a.Name)
+	onlyProblem("busy is down")
+	onlyProblem("only_passing is set on 1 of 2 hosts")
 }

@@ -5,7 +5,6 @@ package problemrpc
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"time"
 
@@ -134,7 +133,7 @@ func (p *Peers) Services(ctx context.Context) (states problems.ServiceStates, er
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	err = p.agentOf(p.Node).Get(ctx, pathServices, nil, &states)
-	if status, ok := errors.AsType[*client.StatusError](err); ok && status.Code == http.StatusNotFound {
+	if client.HasStatus(err, http.StatusNotFound) {
 		return nil, nil
 	}
 	return states, err
