@@ -199,8 +199,8 @@ var debugRenamed = map[string]string{
 	"UnixSocketUser":                            "unix_sockets.user",
 }
 
-// liveDebugConfig is the configuration of the start, with the recursors of the last reload, which `berth host doctor`
-// reports, and with the addresses at which DNS listens now.
+// liveDebugConfig is the configuration of the start, with those values of the last reload that commands
+// depend on, and with the addresses at which DNS listens now.
 type liveDebugConfig struct {
 	d       *daemon
 	atStart map[string]any
@@ -210,6 +210,7 @@ type liveDebugConfig struct {
 func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
 	fields := maps.Clone(l.atStart)
 	fields["DNSRecursors"] = hostreport.Recursors(l.d.reloader.Applied())
+	fields["DNSOnlyPassing"] = l.d.reloader.Applied().DNS.Zone.OnlyPassing
 	if keys := l.d.reloader.NeedsRestart(); len(keys) > 0 {
 		fields["NeedsRestart"] = keys
 	}

@@ -22,7 +22,7 @@ func TestCauses(t *testing.T) {
 	t.Log("a stopped proxy")
 	startOwnProxies(l, a)
 	server.Sh("berth domain add -proxy-labels -proof=false example.com")
-	a.Sh("for n in a b c; do docker run -d --name $n -l caddy=$n.example.com berth-webapp 8080; done; berth wait a b c")
+	a.Sh("for n in a b c; do docker run -d --name app-$n -l caddy=$n.example.com berth-webapp 8080; done; berth wait app-a app-b app-c")
 	a.Sh("docker stop proxy")
 	onlyProblem("The proxy proxy on " + a.Name + " does not serve a.example.com, b.example.com, c.example.com")
 	a.Sh("docker start proxy")

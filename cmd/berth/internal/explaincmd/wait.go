@@ -118,7 +118,7 @@ func (c *waitCommand) await(e *cli.Env, began time.Time) int {
 	for {
 		seen, err := c.look(e)
 		if healthy, enough := c.verdict(seen); err == nil && enough {
-			c.report(e, healthy, seen)
+			c.report(e, healthy, seen.unserved, seen.leftAlone...)
 			for _, note := range seen.notes {
 				e.Errorf("Note: %s", plain.Line(note))
 			}
@@ -163,14 +163,14 @@ func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
 const shortID = 12
 
 // report says what is healthy. Scripts read that line, so what the argument has turned out to mean is a note.
-func (c *waitCommand) report(e *cli.Env, healthy []candidate, seen sighting) {
+func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string, leftAlone ...string) {
 	var names, inDNS []string
 	for _, x := range healthy {
 		names, inDNS = append(names, x.name), append(inDNS, x.inDNS...)
 	}
 	slices.Sort(names)
 	slices.Sort(inDNS)
-	alone := func(name string) bool { return slices.Contains(seen.leftAlone, strings.ToLower(name)) }
+	alone := func(name string) bool { return slices.Contains(leftAlone, strings.ToLower(name)) }
 	if alone(c.name) {
 		e.Printf("%s does not lead to its healthy instances: %s", c.name, strings.Join(names, ", "))
 		return
@@ -188,9 +188,9 @@ func (c *waitCommand) report(e *cli.Env, healthy []candidate, seen sighting) {
 	if !isID && dnsNames != "" {
 		e.Errorf("Note: its name in DNS is %s", plain.Line(dnsNames))
 	}
-	if len(seen.unserved) > 0 {
+	if len(unserved) > 0 {
 		e.Errorf("Note: no instance on this host is healthy yet; to wait for that, run `berth wait %s`",
-			plain.Line(strings.Join(seen.unserved, " ")))
+			plain.Line(strings.Join(unserved, " ")))
 	}
 }
 

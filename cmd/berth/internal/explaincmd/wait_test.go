@@ -17,3 +17,10 @@ func TestWait_NamesOnlyAFewNames(t *testing.T) {
 		testutil.Equal(t, notes.String(), "Note: its name in DNS is "+want+"\n")
 	}
 }
+
+func TestWait_ANameThatIsLeftAloneIsNotInDNS(t *testing.T) {
+	var out strings.Builder
+	c := waitCommand{subject: subject{name: "Wiki.lan"}}
+	c.report(&cli.Env{Stdout: &out}, []candidate{{name: "wiki-1"}}, nil, "wiki.lan")
+	testutil.Equal(t, out.String(), "Wiki.lan does not lead to its healthy instances: wiki-1\n")
+}
