@@ -33,8 +33,8 @@ type CheckDefinition struct {
 	ForeignTargets bool `json:",omitempty"`
 	// StayOnHost keeps an HTTP check from following a redirect to another host.
 	StayOnHost bool `json:",omitempty"`
-	// Backend is the container's own address behind the published port of a TCP check. It is neither stored nor sent.
-	Backend string `json:"-"`
+	// Backend is the container's own address behind the published port of a TCP check.
+	Backend string `json:",omitempty"`
 
 	CheckTarget
 

@@ -223,7 +223,7 @@ func (s *Sink) register(d *berth.ServiceDefinition) registration {
 	}
 	for _, c := range d.Checks {
 		out := check{c.ID, *c}
-		out.ID, out.ServiceID, out.ForeignTargets = "", "", false
+		out.ID, out.ServiceID, out.ForeignTargets, out.Backend = "", "", false, ""
 		if c.Passive {
 			out.Passive, out.Type, out.Output, out.Status, out.TTL = false, "", "", "", statusTTL
 		}

@@ -78,6 +78,7 @@ type checkBody struct {
 	Output  json.RawMessage
 	Until   json.RawMessage
 	By      json.RawMessage
+	Backend json.RawMessage
 }
 
 type checkAliases struct {
@@ -102,7 +103,9 @@ type checkAliases struct {
 
 func (b *checkBody) definition() (*berth.CheckDefinition, error) {
 	d := b.CheckDefinition
-	for name, v := range map[string]json.RawMessage{"Passive": b.Passive, "Type": b.Type, "Output": b.Output, "Until": b.Until, "By": b.By} {
+	for name, v := range map[string]json.RawMessage{
+		"Passive": b.Passive, "Type": b.Type, "Output": b.Output, "Until": b.Until, "By": b.By, "Backend": b.Backend,
+	} {
 		if v != nil {
 			return nil, berth.Invalid(fmt.Sprintf("%sjson: unknown field %q", web.DecodeFailed, name))
 		}
