@@ -11,6 +11,7 @@ import (
 
 	"berth/internal/backoff"
 	hostsockets "berth/internal/host/sockets"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/registrator/internal/lostaddr"
 	"berth/registrator/labels"
@@ -54,7 +55,8 @@ func (s *state) registeredSockets() map[labels.Socket]bool {
 	for _, rec := range s.records {
 		if p, ok := rec.phase.(*running); ok {
 			for _, in := range p.settings.Instances {
-				sockets[in.At] = sockets[in.At] || in.Bound && s.sharesHost(p)
+				wasHere := in.Bound && s.sharesHost(p) || rec.lastLost(&in) != ""
+				sockets[in.At] = sockets[in.At] || wasHere
 			}
 		}
 	}
@@ -76,9 +78,14 @@ func (s *state) lostOutput(rec *record, in *labels.Instance) string {
 		return output
 	}
 	s.newSocket.fire()
+	return rec.lastLost(in)
+}
+
+// lastLost returns the output with which the instance was last registered, if that says that its address is lost.
+func (rec *record) lastLost(in *labels.Instance) string {
 	for _, def := range rec.defs {
 		for _, c := range def.Checks {
-			if def.ID == in.Definition.ID && strings.HasPrefix(c.Output, lostaddr.Prefix+in.At.IP.String()+" ") {
+			if def.ID == in.Definition.ID && strings.HasPrefix(c.Output, problems.LostAddress+in.At.IP.String()+" ") {
 				return c.Output
 			}
 		}

@@ -211,7 +211,7 @@ func TestVerdict_AliasesShareTheProblemOfTheirTarget(t *testing.T) {
 	}
 	await("db is down: no instance is healthy[api db shop]")
 	a.put("/v1/agent/service/deregister/db1", nil)
-	await("db1 is missing or not healthy, and the checks of api, shop follow it[api shop]")
+	await("db1 is missing or not healthy, and the checks of api and 1 more follow it[api shop]")
 }
 
 func TestExplain_NamesTheMachineThatAShortNameHides(t *testing.T) {

@@ -20,9 +20,13 @@ const (
 	inHost      = "host"
 	inContainer = "container" // name is its ID
 	inService   = "service"
+	inAddress   = "address"
 	inProxy     = "proxy"
 	inInstance  = "instance" // name is the target of alias checks, which has no problem of its own
 )
+
+// LostAddress begins the output of a container's check if its host has lost the instance's address. The remedy follows.
+const LostAddress = "this host has lost "
 
 // noFault is the cause of an instance that is drained, starts or stops.
 var noFault = cause{}
@@ -35,6 +39,14 @@ func ownChecks(s *service) cause { return newCause(inService, "", s.Name) }
 
 func (in *instance) container() cause {
 	return newCause(inContainer, in.Node.Name, in.Service.Meta[berth.MetaContainer])
+}
+
+// proxyName returns that of the proxy's container which fails the instance, or "".
+func (in *instance) proxyName() string {
+	if !proxied.ChecksProxy(in.Cause) {
+		return ""
+	}
+	return in.Cause.Notes
 }
 
 // index lets causeOf find an instance. A container stands for one of its services, or else for its first host name.
@@ -58,6 +70,8 @@ func (c *catalog) causeOf(in *instance, followers []*instance) cause {
 		return crash
 	case in.State != choice.Up && in.State != choice.Failing:
 		return noFault
+	case choice.IsContainerState(in.Cause) && strings.HasPrefix(in.Cause.Output, LostAddress):
+		return newCause(inAddress, node, "")
 	case slices.Contains(followers, in): // aliases of each other
 	case proxied.ChecksProxy(in.Cause):
 		return c.causeOfProxy(in, append(followers, in))
@@ -86,7 +100,7 @@ func (c *catalog) causeOfProxy(in *instance, followers []*instance) cause {
 			why = cmp.Or(why, c.causeOfAlias(in, check, followers))
 		}
 	}
-	return cmp.Or(why, newCause(inProxy, in.Node.Name, ""))
+	return cmp.Or(why, newCause(inProxy, in.Node.Name, "")) // not by name, which a route that began after the stop lacks
 }
 
 func (c *catalog) causeOfAlias(in *instance, alias *berth.Check, followers []*instance) (why cause) {
@@ -118,26 +132,33 @@ func (c *catalog) takenDown(why cause) (list []*service) {
 	return list
 }
 
-// dependencyProblems lists the proxies and the targets of aliases that fail other instances, and have no other problem.
-func (c *catalog) dependencyProblems() (list []Problem) {
-	for why, followers := range c.affected {
-		if why.in != inProxy && why.in != inInstance {
+// sharedProblems lists the causes that fail instances, and have no other problem.
+func (c *catalog) sharedProblems() (list []Problem) {
+	for why, all := range c.affected {
+		each := func(text func(*instance) string) []string { return sortedSet(plain.Each(all, text)) }
+		nearest := all[max(0, slices.IndexFunc(all, func(in *instance) bool { return in.Cause.Type != berth.CheckAlias }))]
+		f := failure{nearest.Node.Name, nearest.Cause}
+		p := Problem{Service: nearest.of.Name, Since: f.since(), Why: f.output()}
+		names := p.Service // ACLs may hide the others
+		if more := len(each(func(in *instance) string { return in.of.Name })) - 1; more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		switch why.in {
+		case inProxy:
+			proxies := strings.TrimPrefix(Names(each((*instance).proxyName)), ", ")
+			p.Node, p.What = f.node, fmt.Sprintf("The proxy %s does not serve %s", strings.TrimSpace(proxies+" on "+f.node), names)
+			p.Remedy = "Start or repair the proxy on that host. Its names then return by themselves."
+		case inAddress:
+			p.Node, p.What = f.node, fmt.Sprintf("Host %s has lost the address of %s", f.node, names)
+			p.Why = "no interface has the address, and no other host answers at it"
+			p.Remedy = "On " + f.node + ": " + excerpt(f.check.Output) + "."
+		case inInstance:
+			p.What = fmt.Sprintf("%s is missing or not healthy, and the checks of %s follow it", excerpt(cmp.Or(why.name, why.node)), names)
+			p.Remedy = "Bring it back, or correct alias_service and alias_node of those checks."
+		default:
 			continue
 		}
-		first := failure{followers[0].Node.Name, followers[0].Cause}
-		names := sortedSet(plain.Each(followers, func(in *instance) string { return in.of.Name }))
-		p := Problem{Service: followers[0].of.Name, Since: first.since(), Why: first.output()}
-		p.Nodes = sortedSet(plain.Each(followers, func(in *instance) string { return in.Node.Name }))
-		if why.in == inProxy {
-			proxies := sortedSet(plain.Each(followers, func(in *instance) string { return in.Cause.Notes }))
-			proxy := strings.TrimSpace("The proxy " + strings.TrimPrefix(Names(proxies), ", ")) // a process has no name
-			p.Node, p.What = first.node, fmt.Sprintf("%s on %s does not serve %s", proxy, first.node, Names(names))
-			p.Remedy = "Start or repair the proxy on that host. Its names then return by themselves."
-		} else {
-			p.What = fmt.Sprintf("%s is missing or not healthy, and the checks of %s follow it",
-				excerpt(cmp.Or(why.name, why.node)), Names(names))
-			p.Remedy = "Bring it back, or correct alias_service and alias_node of those checks."
-		}
+		p.Nodes = each(func(in *instance) string { return in.Node.Name })
 		kind := KindServiceDegraded
 		if p.markDown(c.takenDown(why)); len(p.Down) > 0 {
 			kind = KindServiceDown

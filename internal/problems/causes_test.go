@@ -30,14 +30,15 @@ func behindProxy(f *Facts) func(id func(string) string, check berth.Check) {
 func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 	const critical = berth.StatusCritical
 	for faults, want := range map[string]string{
-		"port":                    "The proxy edge on c does not serve a.lan, b.lan [a.lan b.lan]",
-		"port route":              "The proxy edge on c does not serve a.lan, b.lan [a.lan b.lan]",
-		"route alias pay-stops":   "The proxy edge on c does not serve a.lan, b.lan [a.lan b.lan]",
-		"process":                 "The proxy on c does not serve a.lan, b.lan [a.lan b.lan]",
+		"port":                    "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"port route":              "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"route alias pay-stops":   "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"process":                 "The proxy on c does not serve a.lan and 1 more [a.lan b.lan]",
 		"port route crash":        "crash [a.lan b.lan]",
 		"route alias pay-fails":   "pay is down: no instance is healthy [a.lan b.lan pay]",
 		"alias pay-fails":         "pay is down: no instance is healthy [a.lan b.lan pay]",
 		"alias pay-drained":       "",
+		"alias pay-lost":          "Host c has lost the address of pay and 2 more [a.lan b.lan pay]",
 		"port warm-up":            "",
 		"unhealthy":               "a.lan is down: no instance is healthy [a.lan b.lan]",
 		"unhealthy left-alone":    "",
@@ -65,6 +66,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"unhealthy":    func() { fail(func(id string) string { return "docker:" + id }, berth.Check{Output: "unhealthy"}) },
 				"crash":        func() { f.Reports["c"].Crashes = []Crash{{ContainerID: "e", Container: "edge"}} },
 				"pay-fails":    func() { f.check(2, "http", "one", critical, "500") },
+				"pay-lost":     func() { f.check(2, "docker:one", "one", critical, LostAddress+"10.0.0.3") },
 				"pay-stops":    func() { f.check(2, "docker:one", "one", critical, "stopping") },
 				"pay-drained":  func() { f.check(2, berth.ServiceMaintenancePrefix+"one", "one", critical, "") },
 				"silent":       func() { f.silence(2) },

@@ -49,7 +49,7 @@ func (c *catalog) serviceProblems() (list []Problem) {
 		p.markDown(c.takenDown(ownChecks(s)))
 		list = append(list, p)
 	}
-	return append(list, c.dependencyProblems()...)
+	return append(list, c.sharedProblems()...)
 }
 
 func (c *catalog) crashes() (list []Problem) {

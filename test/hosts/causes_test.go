@@ -24,13 +24,13 @@ func TestCauses(t *testing.T) {
 	server.Sh("berth domain add -proxy-labels -proof=false example.com")
 	a.Sh("for n in a b c; do docker run -d --name app-$n -l caddy=$n.example.com berth-webapp 8080; done; berth wait app-a app-b app-c")
 	a.Sh("docker stop proxy")
-	onlyProblem("The proxy proxy on " + a.Name + " does not serve a.example.com, b.example.com, c.example.com")
+	onlyProblem("The proxy proxy on " + a.Name + " does not serve a.example.com and 2 more")
 	a.Sh("docker start proxy")
 	server.Await("berth doctor")
 
 	t.Log("a container that keeps crashing")
 	a.Sh("docker run -d --name job --restart always -p 8081:8080 -l SERVICE_NAME=jobs berth-webapp -no-such-flag")
-	server.Await("berth explain jobs >said; cat said; head -1 said | grep 'exited with code 2'")
+	server.Await("berth explain jobs >said; cat said; grep '^Crashed.*exited with code 2' said")
 	a.Sh("docker rm -f job")
 
 	t.Log("a check that fails without an output")

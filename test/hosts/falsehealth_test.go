@@ -42,7 +42,8 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 	words := " | tr -s ' \\n' ' ' | grep 'lost " + h.IP + " and has " + next + ": correct PRIVATE_IP'\n"
 	h.Await("berth instances wildcard | grep -F " + next + "\n" + hasStatus("critical", "web", "labelled") + unharmed)
 	h.Await("berth explain web" + words + "berth doctor" + words)
-	h.Sh("systemctl restart berth; for i in $(seq 50); do if getent hosts web.service.consul; then exit 1; fi; sleep 0.1; done")
+	h.Sh("systemctl restart berth; for i in $(seq 50); do " +
+		"if getent hosts web.service.consul labelled.service.consul | grep .; then exit 1; fi; sleep 0.1; done")
 
 	h.Sh("ip address add " + h.IP + "/24 dev eth0")
 	h.Await(hasStatus("passing", "web", "labelled") + unharmed)

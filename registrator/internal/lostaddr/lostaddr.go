@@ -12,16 +12,14 @@ import (
 	"syscall"
 	"time"
 
+	"berth/internal/problems"
 	"berth/registrator/labels"
 )
-
-// Prefix begins the output for a lost address.
-const Prefix = "this host has lost "
 
 // Output names both addresses and the remedy.
 func Output(lost netip.Addr, current string) string {
 	const remedy = "correct PRIVATE_IP or whatever else names the old address, and recreate the container"
-	return fmt.Sprintf("%s%s and has %s: %s", Prefix, lost, current, remedy)
+	return fmt.Sprintf("%s%s and has %s: %s", problems.LostAddress, lost, current, remedy)
 }
 
 // dialTimeout is longer than the 3 s in which the kernel finds that no neighbour has an address.
@@ -39,7 +37,7 @@ type Host struct {
 }
 
 // Examine returns a check's output for each socket, which is "" unless its address is lost. The values of sockets say
-// whether the engine has bound that very address. Any other address that the host never had is left alone, as behind NAT.
+// whether the address is known to have been this host's. One that the host never had is left alone, as behind NAT.
 func (h Host) Examine(ctx context.Context, sockets map[labels.Socket]bool) map[labels.Socket]string {
 	if len(h.Addrs) == 0 { // a sandbox hides even the loopback address
 		return nil
