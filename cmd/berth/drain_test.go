@@ -204,3 +204,12 @@ func TestDrain_Wait(t *testing.T) {
 	delete(a.answers, path)
 	testutil.Equal(t, strings.Contains(a.ask(t, "drain", "-wait", "web-1").stderr, "too old for -wait"), true)
 }
+
+func TestDrain_OnlyPassingOfAnOlderAgent(t *testing.T) {
+	warns := entry("b", "web", "web-2")
+	warns.Checks = append(warns.Checks, &berth.Check{CheckID: "http", Status: berth.StatusWarning})
+	a := drainAgent(t, entry("a", "web", "web-1"), warns)
+	a.answers["GET /v1/agent/reach/web"] = `{"Instances":[{"Node":"b","ID":"web-2","Status":"warning"}]}`
+	a.answers["GET /v1/agent/self"] = `{"DebugConfig":{"DNSOnlyPassing":true}}`
+	a.ask(t, "drain", "web-1").mustSay(t, 1, "web will not resolve", "only_passing")
+}

@@ -3,10 +3,13 @@ package explaincmd
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/problems"
+	"berth/internal/text/plain"
 )
 
 // crashes returns the first few open crashes of the name's containers and services. Between two crashes a container looks
@@ -22,4 +25,11 @@ func (m *nameMatch) crashes() []problems.Problem {
 		return p.Kind != problems.KindCrash || !slices.Contains(m.explained, p.Service) && !slices.ContainsFunc(m.containers, its)
 	})
 	return all[:min(len(all), few)]
+}
+
+func printCrashes(e *cli.Env, section func(), crashes []problems.Problem) {
+	for _, p := range crashes {
+		section()
+		field(e, "Crashed", fmt.Sprintf("%s on %s: %s. See `docker logs %s` there.", p.Container, p.Node, p.Why, plain.Operand(p.Container)))
+	}
 }

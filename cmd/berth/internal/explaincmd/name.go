@@ -99,9 +99,8 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		}
 	}
 	section, crashes := sections(e), m.crashes()
-	for _, p := range crashes {
-		section()
-		field(e, "Crashed", fmt.Sprintf("%s on %s: %s. %s", p.Container, p.Node, p.Why, p.Remedy))
+	if e.Brief() {
+		printCrashes(e, section, crashes)
 	}
 	if m.trace != nil {
 		section()
@@ -114,6 +113,9 @@ func (m *nameMatch) print(arg string, containersErr error) {
 			section()
 			explainOne(e, r)
 		}
+	}
+	if !e.Brief() { // scripts read the first and the last lines
+		printCrashes(e, section, crashes)
 	}
 	if len(m.explained) == 0 && m.hidden {
 		e.Errorf("Warning: %s", textHidden)

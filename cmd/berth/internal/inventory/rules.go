@@ -18,6 +18,10 @@ func Rules(e *cli.Env, entries []*berth.HealthEntry) (choice.Rules, error) {
 	if client.HasStatus(err, http.StatusNotFound) || client.HasStatus(err, http.StatusForbidden) {
 		err = nil // an older agent lacks the endpoint, and an operator may block it
 	}
+	if len(r.Instances) > 0 && r.Instances[0].State == "" { // before 0.6.0, the report has no options
+		self, _ := agent.Agent().Self(e.Ctx) // the token may lack agent:read
+		r.OnlyPassing = self.DebugConfig.DNSOnlyPassing
+	}
 	for _, in := range r.Instances {
 		passes := func(x *berth.HealthEntry) bool {
 			return x.Node.Name == in.Node && x.Service.ID == in.ID && x.Status() != berth.StatusCritical
