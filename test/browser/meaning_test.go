@@ -137,6 +137,6 @@ func TestMeaning_OnlyPassing(t *testing.T) {
 	a.service("shop", "shop-2", "warning", "429")
 	p := newPage(t, a.url, "services/shop")
 	p.says("1 of 2 out")
-	p.until(`document.querySelector("tr button.act").click() || true`)
+	p.until(`[...document.querySelectorAll("tr:has([title=shop-1]) button.act")].map((b) => b.click()).length`)
 	p.says("No healthy instance will be left")
 }
