@@ -37,8 +37,9 @@ func newCause(in, node, name string) cause {
 
 func ownChecks(s *service) cause { return newCause(inService, "", s.Name) }
 
+// container is the same for all instances that have one result of one container.
 func (in *instance) container() cause {
-	return newCause(inContainer, in.Node.Name, in.Service.Meta[berth.MetaContainer])
+	return newCause(inContainer, in.Node.Name, cmp.Or(in.Service.Meta[berth.MetaContainer], in.Service.ID)+in.Cause.Output)
 }
 
 // proxyName returns that of the proxy's container which fails the instance, or "".
@@ -46,13 +47,17 @@ func (in *instance) proxyName() string {
 	if !proxied.ChecksProxy(in.Cause) {
 		return ""
 	}
-	return in.Cause.Notes
+	name, _, _ := strings.Cut(in.Cause.Notes, " ")
+	return name
 }
 
-// index lets causeOf find an instance. A container stands for one of its services, or else for its first host name.
+// index lets causeOf find an instance. A container stands for its first service, or else for its first host name.
 func (c *catalog) index(in *instance) {
 	c.troubled[newCause(inInstance, in.Node.Name, in.Service.ID)] = in
-	if choice.IsContainerState(in.Cause) && (c.troubled[in.container()] == nil || !proxied.Is(in.Service.Meta)) {
+	if !choice.IsContainerState(in.Cause) {
+		return
+	}
+	if first := c.troubled[in.container()]; first == nil || proxied.Is(first.Service.Meta) && !proxied.Is(in.Service.Meta) {
 		c.troubled[in.container()] = in
 	}
 }
@@ -77,7 +82,7 @@ func (c *catalog) causeOf(in *instance, followers []*instance) cause {
 		return c.causeOfProxy(in, append(followers, in))
 	case in.Cause.Type == berth.CheckAlias:
 		return c.causeOfAlias(in, in.Cause, append(followers, in))
-	case choice.IsContainerState(in.Cause) && proxied.Is(in.Service.Meta) && c.troubled[in.container()] != in:
+	case choice.IsContainerState(in.Cause) && c.troubled[in.container()] != in:
 		return c.causeOf(c.troubled[in.container()], followers)
 	}
 	return ownChecks(in.of)
@@ -94,7 +99,7 @@ func (c *catalog) findCrash(node string, match func(Crash) bool) cause {
 
 // causeOfProxy prefers a problem that the proxy has anyway: its crash, or that of its service.
 func (c *catalog) causeOfProxy(in *instance, followers []*instance) cause {
-	why := c.findCrash(in.Node.Name, func(x Crash) bool { return x.Container == in.Cause.Notes })
+	why := c.findCrash(in.Node.Name, func(x Crash) bool { return x.Container == in.proxyName() })
 	for _, check := range in.Checks {
 		if check.CheckID == proxied.ServiceCheckID(check.ServiceID) {
 			why = cmp.Or(why, c.causeOfAlias(in, check, followers))
@@ -136,7 +141,8 @@ func (c *catalog) takenDown(why cause) (list []*service) {
 func (c *catalog) sharedProblems() (list []Problem) {
 	for why, all := range c.affected {
 		each := func(text func(*instance) string) []string { return sortedSet(plain.Each(all, text)) }
-		nearest := all[max(0, slices.IndexFunc(all, func(in *instance) bool { return in.Cause.Type != berth.CheckAlias }))]
+		direct := func(in *instance) bool { return strings.EqualFold(in.Cause.Definition.AliasService, why.name) }
+		nearest := all[max(0, slices.IndexFunc(all, direct))]
 		f := failure{nearest.Node.Name, nearest.Cause}
 		p := Problem{Service: nearest.of.Name, Since: f.since(), Why: f.output()}
 		names := p.Service // ACLs may hide the others
@@ -153,7 +159,11 @@ func (c *catalog) sharedProblems() (list []Problem) {
 			p.Why = "no interface has the address, and no other host answers at it"
 			p.Remedy = "On " + f.node + ": " + excerpt(f.check.Output) + "."
 		case inInstance:
-			p.What = fmt.Sprintf("%s is missing or not healthy, and the checks of %s follow it", excerpt(cmp.Or(why.name, why.node)), names)
+			state := choice.State("missing or not healthy")
+			if target := c.troubled[why]; target != nil {
+				state = target.State
+			}
+			p.What = fmt.Sprintf("%s is %s, and the checks of %s follow it", excerpt(cmp.Or(why.name, why.node)), state, names)
 			p.Remedy = "Bring it back, or correct alias_service and alias_node of those checks."
 		default:
 			continue

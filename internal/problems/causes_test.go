@@ -30,24 +30,26 @@ func behindProxy(f *Facts) func(id func(string) string, check berth.Check) {
 func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 	const critical = berth.StatusCritical
 	for faults, want := range map[string]string{
-		"port":                    "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
-		"port route":              "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
-		"route alias pay-stops":   "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
-		"process":                 "The proxy on c does not serve a.lan and 1 more [a.lan b.lan]",
-		"port route crash":        "crash [a.lan b.lan]",
-		"route alias pay-fails":   "pay is down: no instance is healthy [a.lan b.lan pay]",
-		"alias pay-fails":         "pay is down: no instance is healthy [a.lan b.lan pay]",
-		"alias pay-drained":       "",
-		"alias pay-lost":          "Host c has lost the address of pay and 2 more [a.lan b.lan pay]",
-		"port warm-up":            "",
-		"unhealthy":               "a.lan is down: no instance is healthy [a.lan b.lan]",
-		"unhealthy left-alone":    "",
-		"port silent":             "host-silent [a.lan b.lan pay]",
-		"host-warns":              "host-check []",
-		"host-warns only-passing": "host-check [a.lan b.lan pay]",
-		"remote-alias silent":     "host-silent [a.lan b.lan pay shop]",
-		"self-alias":              "shop is down: no instance is healthy [shop]",
-		"old-alias":               "shop is down: no instance is healthy [shop]",
+		"port":                     "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"port route":               "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"route alias pay-stops":    "The proxy edge on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"process":                  "The proxy on c does not serve a.lan and 1 more [a.lan b.lan]",
+		"port route crash":         "crash [a.lan b.lan]",
+		"route alias pay-fails":    "pay is down: no instance is healthy [a.lan b.lan pay]",
+		"alias pay-fails":          "pay is down: no instance is healthy [a.lan b.lan pay]",
+		"alias pay-drained":        "",
+		"alias pay-lost":           "Host c has lost the address of pay and 2 more [a.lan b.lan pay]",
+		"remote-alias pay-drained": "one is drained, and the checks of shop follow it [shop]",
+		"two-ports":                "pay is down: no instance is healthy [pay pay-admin]",
+		"port warm-up":             "",
+		"unhealthy":                "a.lan is down: no instance is healthy [a.lan b.lan]",
+		"unhealthy left-alone":     "",
+		"port silent":              "host-silent [a.lan b.lan pay]",
+		"host-warns":               "host-check []",
+		"host-warns only-passing":  "host-check [a.lan b.lan pay]",
+		"remote-alias silent":      "host-silent [a.lan b.lan pay shop]",
+		"self-alias":               "shop is down: no instance is healthy [shop]",
+		"old-alias":                "shop is down: no instance is healthy [shop]",
 	} {
 		t.Run(faults, func(t *testing.T) {
 			f := cluster()
@@ -58,10 +60,10 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 			}
 			alias := berth.Check{Type: berth.CheckAlias, Output: "failing", Definition: berth.CheckTarget{AliasService: "one"}}
 			apply := map[string]func(){
-				"port":         func() { fail(proxied.PortCheckID, berth.Check{Notes: "edge", Output: "refused"}) },
+				"port":         func() { fail(proxied.PortCheckID, berth.Check{Notes: "edge 12ab", Output: "refused"}) },
 				"process":      func() { fail(proxied.PortCheckID, berth.Check{Output: "refused"}) },
-				"route":        func() { fail(proxied.RouteCheckID, berth.Check{Notes: "edge", Output: "container edge: exited"}) },
-				"warm-up":      func() { fail(proxied.RouteCheckID, berth.Check{Notes: "edge", Output: "starting"}) },
+				"route":        func() { fail(proxied.RouteCheckID, berth.Check{Notes: "edge 12ab", Output: "container edge: exited"}) },
+				"warm-up":      func() { fail(proxied.RouteCheckID, berth.Check{Notes: "edge 12ab", Output: "starting"}) },
 				"alias":        func() { fail(proxied.ServiceCheckID, alias) },
 				"unhealthy":    func() { fail(func(id string) string { return "docker:" + id }, berth.Check{Output: "unhealthy"}) },
 				"crash":        func() { f.Reports["c"].Crashes = []Crash{{ContainerID: "e", Container: "edge"}} },
@@ -75,6 +77,12 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"remote-alias": func() { shop(berth.CheckTarget{AliasNode: "C", AliasService: "one"}) },
 				"self-alias":   func() { shop(berth.CheckTarget{AliasService: "shop"}) },
 				"old-alias":    func() { shop(berth.CheckTarget{}) },
+				"two-ports": func() {
+					n := f.Nodes[2]
+					n.Services = append(n.Services, &berth.ServiceInstance{ID: "two", Name: "pay-admin", Meta: n.Services[0].Meta})
+					f.check(2, "docker:one", "one", critical, "unhealthy")
+					f.check(2, "docker:two", "two", critical, "unhealthy")
+				},
 				"left-alone": func() {
 					for _, s := range f.Nodes[2].Services[1:] {
 						s.Meta[proxied.MetaLeftAlone], s.Meta[proxied.MetaProof] = "true", string(proxied.Unserved)

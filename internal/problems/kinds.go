@@ -210,9 +210,8 @@ var (
 // The kinds of hosts, as seen from outside their agents.
 var (
 	KindHostSilent = declare("host-silent", row{severity: Critical, topic: "host",
-		what: "Host $node does not answer",
-		remedy: "Start the host or its agent, or repair its network. If it runs at a new address, run `berth join " +
-			"ADDRESS` there, with a server's address. " + removeRemedy,
+		what:      "Host $node does not answer",
+		remedy:    "Start the host or its agent, or repair its network. " + absentRemedy,
 		openWhile: "gossip has marked a host failed, or its report is 10 s overdue and it accepts no connection of the leader"})
 	KindHostMissing = declare("host-missing", row{severity: Warning, topic: "host",
 		what: "Host $node is missing",
@@ -233,7 +232,7 @@ var (
 		openWhile: "a node check does not pass"})
 	kindHostShutDown = declare("host-check/shut-down", row{severity: Warning, topic: "host",
 		what:   "Host $node is shut down",
-		remedy: "Start the host, and its instances return. " + removeRemedy})
+		remedy: "Start the host, and its instances return. " + absentRemedy})
 	KindUDPBlocked = declare("udp-blocked", row{severity: Warning,
 		what:      "UDP is blocked between $node and other hosts",
 		remedy:    "Open the gossip port (ports.serf_lan, 8301 by default) for UDP in both directions.",
@@ -322,7 +321,8 @@ const SilentServers = "If they run at new addresses, run `berth join ADDRESS` he
 	"Only if you know that they or their data are lost for good, run `berth recover`"
 
 const (
-	removeRemedy      = "Only if you know that it is gone for good, run `berth remove $node` on a server of its datacenter."
+	absentRemedy = "If it runs at a new address, run `berth join ADDRESS` there, with a server's address. " +
+		"Only if you know that it is gone for good, run `berth remove $node` on a server of its datacenter."
 	unreachableRemedy = "Start its servers or repair the link: run `berth members -wan` here, and `berth doctor` on " +
 		"one of its servers. If they have new addresses, run `berth join -wan ADDRESS` on a server here. " +
 		"Only if you know that all are lost for good, run `berth recover FILE` with a backup on a host there, or else "

@@ -11,7 +11,8 @@ func RouteCheckID(serviceID string) string { return berth.DockerCheckPrefix + se
 // ServiceCheckID identifies an instance's alias of its proxy's own service.
 func ServiceCheckID(serviceID string) string { return "proxy-service:" + serviceID }
 
-// ChecksProxy reports whether a check is that of a proxy's port or route. Its Notes then name the proxy's container, if any.
+// ChecksProxy reports whether a check is that of a proxy's port or route. If the proxy is a container, the Notes then have
+// its name, a blank and its ID.
 func ChecksProxy(c *berth.Check) bool {
 	return c.CheckID == PortCheckID(c.ServiceID) || c.CheckID == RouteCheckID(c.ServiceID)
 }

@@ -31,7 +31,7 @@ type flap struct {
 	outages    int
 	downtime   time.Duration
 	longestGap time.Duration
-	deployed   uint64 // of its service, at the end of the last outage
+	deployed   map[string]bool // all that ServiceState.Deployed has had
 	flapping   bool
 }
 
@@ -44,20 +44,28 @@ func (all flaps) see(p problems.Problem, now time.Time, delay time.Duration, ser
 	if p.Kind == problems.KindCrash { // A supervisor may create a new container after each crash.
 		key.subject = p.Node + "/" + p.Container
 	}
-	f := cmp.Or(all[key], &flap{seen: now})
+	f := cmp.Or(all[key], &flap{seen: now, deployed: map[string]bool{}})
+	f.problem = p
 	if f.open {
 		f.downtime += now.Sub(f.seen)
-	} else {
+	} else if !all.isEasing(key) {
 		f.outages++
 		f.downtime += stepInterval(delay)
 		f.longestGap = max(f.longestGap, now.Sub(f.seen))
+		f.discountRedeploy(services)
 	}
-	f.problem, f.open, f.seen = p, true, now
+	f.open, f.seen = true, now
 	all[key] = f
 	if f.outages >= flapOutages && f.downtime > max(delay, minDowntime) && !f.flapping {
 		f.discountRedeploy(services)
 		f.id, f.flapping = p.ID, f.outages >= flapOutages
 	}
+}
+
+// isEasing reports whether a warning only continues a critical problem, as when a crashed container is started again.
+func (all flaps) isEasing(key flapKey) bool {
+	worse := all[flapKey{key.subject, problems.Critical, key.kind}]
+	return worse != nil && worse.open
 }
 
 // endUnseen ends the outages that see has not noted now, and forgets those that a calm has followed.
@@ -66,7 +74,7 @@ func (all flaps) endUnseen(now time.Time, delay time.Duration, services serviceL
 		if f.seen.Equal(now) {
 			continue
 		}
-		if f.open && !f.flapping {
+		if f.open {
 			f.discountRedeploy(services)
 		}
 		f.open = false
@@ -80,15 +88,18 @@ func (all flaps) endUnseen(now time.Time, delay time.Duration, services serviceL
 	}
 }
 
-// discountRedeploy starts the count again unless the instances are known to be those of the previous outage.
+// discountRedeploy starts the count again unless the instances are known to be those of the previous outages.
 func (f *flap) discountRedeploy(services serviceLookup) {
-	if f.problem.Service == "" || f.problem.Container != "" {
+	if f.flapping || f.problem.Service == "" || f.problem.Container != "" {
 		return
 	}
 	states, _ := services()
-	if deployed := states.Of(f.problem.Service).Deployed; deployed == 0 || deployed != f.deployed {
-		f.outages, f.deployed = 1, deployed
-		f.downtime, f.longestGap = 0, 0
+	known := len(f.deployed)
+	for _, identity := range states.Of(f.problem.Service).Deployed {
+		f.deployed[identity] = true
+	}
+	if states == nil || len(f.deployed) > known {
+		f.outages, f.downtime, f.longestGap = 1, 0, 0
 	}
 }
 
@@ -103,7 +114,7 @@ func (all flaps) holdOpen(events map[string]Event) {
 			delete(events, p.ID)
 		}
 		p.ID = f.id
-		p.Why = fmt.Sprintf("it keeps coming back, %d times so far; the last time, %s", f.outages, p.Why)
+		p.Why = fmt.Sprintf("this has happened %d times; the last time, %s", f.outages, p.Why)
 		if e := events[p.ID]; e.Event != Opened || !outranks(e.Problem, p) {
 			events[p.ID] = Event{Event: Opened, Problem: p, Flapping: true}
 		}

@@ -21,7 +21,7 @@ func silent(node string, down ...string) problems.Problem {
 }
 
 func (d *datacenter) deployShop(n int) {
-	d.services = problems.ServiceStates{"shop": {Serves: true, Deployed: uint64(n)}}
+	d.services = problems.ServiceStates{"shop": {Serves: true, Deployed: []string{fmt.Sprint(n)}}}
 }
 
 // alternate has 25 outages, and checks all that is sent meanwhile.
@@ -155,5 +155,30 @@ func TestLedger_StoresFlappingAndGone(t *testing.T) {
 		d.start("a")
 		testutil.Equal(t, d.lastState(dbDown), "gone[db]")
 		testutil.Equal(t, d.agents["a"].Ledger()["pay"].Flapping, true)
+	})
+}
+
+// A watchdog ends each outage with a restart, during which the instance is not registered.
+func TestFlapping_RestartsAreNoRedeploys(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		for range 5 {
+			d.deployShop(1)
+			d.pass(20, shopDown)
+			clear(d.services)
+			d.pass(10)
+		}
+		testutil.Equal(t, d.sent, []string{"a opened service-down"})
+	})
+}
+
+func TestFlapping_ACrashLoopStaysCritical(t *testing.T) {
+	restarted := problems.KindCrash.New(problems.Problem{Node: "c", Container: "shop-1"}, "1")
+	down := restarted
+	down.Severity = problems.Critical
+	simulate(t, func(d *datacenter) {
+		d.hold(20, "", restarted)
+		d.hold(20, "a opened crash", down)
+		d.pass(20, restarted)
+		d.alternate(2, 20, "", always(down), restarted)
 	})
 }

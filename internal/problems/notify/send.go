@@ -61,7 +61,11 @@ func (e *Event) state() string {
 func (e *Event) urgent() bool { return e.state() == problems.Critical }
 
 func (e *Event) title() string {
-	return plain.Line(fmt.Sprintf("[%s] %s: %s", e.Problem.Datacenter, e.state(), e.Problem.What))
+	what := e.Problem.What
+	if e.isGone() { // the problem's host may be back without them
+		what = problems.Names(e.Gone) + " (" + what + ")"
+	}
+	return plain.Line(fmt.Sprintf("[%s] %s: %s", e.Problem.Datacenter, e.state(), what))
 }
 
 func (e *Event) details() string {

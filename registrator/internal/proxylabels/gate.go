@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"berth"
@@ -148,7 +149,8 @@ func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener, undecided bo
 	port.TCP, port.Interval = net.JoinHostPort(def.Address, strconv.Itoa(def.Port)), berth.Duration(intervalProcess)
 	state := &berth.CheckDefinition{ID: proxied.RouteCheckID(def.ID), Name: "Proxy's route", ServiceID: def.ID,
 		Passive: true, Type: berth.CheckDocker, Status: berth.StatusPassing, Output: "not waiting"}
-	port.Notes, state.Notes = g.last.Container, g.last.Container
+	port.Notes = strings.TrimSpace(g.last.Container + " " + g.last.ID)
+	state.Notes = port.Notes
 	switch {
 	case proxy.Container == "" && g.last.Container != "":
 		port.Name = "Proxy's port, which the container " + g.last.Container + " had"
