@@ -194,7 +194,7 @@ func (c *localCheck) setResult(status, output string) {
 	if h.cfg.DiscardCheckOutput {
 		output = keptOutput(output)
 	}
-	if output == "" && status != berth.StatusPassing && c.src.name == berth.SourceDocker {
+	if output == "" && status != berth.StatusPassing && isScheduled(c.def) && c.src.name == berth.SourceDocker {
 		output = outputNone
 	}
 	old := c.row

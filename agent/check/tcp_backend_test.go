@@ -15,11 +15,11 @@ func containerBehindAProxy(t *testing.T) {
 	serve := func(handle func(net.Conn)) string {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		testutil.NoError(t, err)
-		t.Cleanup(func() { l.Close() })
+		t.Cleanup(func() { _ = l.Close() })
 		go func() {
 			for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 				handle(conn)
-				conn.Close()
+				_ = conn.Close()
 			}
 		}()
 		return l.Addr().String()
