@@ -2,8 +2,11 @@ package registrator_test
 
 import (
 	"bytes"
+	"context"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,4 +30,24 @@ func TestStored_ATCPCheckKeepsItsBackend(t *testing.T) {
 		defer h.rec.mu.Unlock()
 		testutil.Equal(t, h.rec.last[sid("web")].Checks[0].Backend, "172.17.0.2:80")
 	})
+}
+
+// Without the stored sighting, an address in a label that the host lacks could be that of a NAT gateway.
+func TestStored_AnAddressThatARebootHasTaken(t *testing.T) {
+	fixture, err := os.ReadFile("testdata/docker-held-v1.json")
+	testutil.NoError(t, err)
+	for address, lost := range map[string]bool{"198.51.100.77": true, "198.51.100.78": false} {
+		dir := t.TempDir()
+		testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+		run := func(e *enginetest.Engine) {
+			e.Run(webContainer("web", "1000", func(c *enginetest.Container) { c.Labels["SERVICE_IP"] = address }))
+		}
+		bubble(t, run, func(c *registrator.Config) {
+			c.DataDir = dir
+			c.Probe = func(context.Context, string, string) (net.Conn, error) { return nil, os.ErrDeadlineExceeded }
+		}, func(t *testing.T, h *harness) {
+			h.pass(time.Minute)
+			testutil.Equal(t, strings.Contains(h.rec.describe()[0], "has lost "+address), lost)
+		})
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"berth/internal/backoff"
@@ -49,13 +50,17 @@ func (s *state) setLost(lost map[labels.Socket]string) {
 	s.dirty.added.fire()
 }
 
-// registeredSockets returns the argument of lostaddr.Host.Examine.
+// registeredSockets returns the argument of lostaddr.Host.Examine, and adds to record.held.
 func (s *state) registeredSockets() map[labels.Socket]bool {
-	sockets := map[labels.Socket]bool{}
+	sockets, own := map[labels.Socket]bool{}, sync.OnceValue(hostsockets.HostAddrs)
 	for _, rec := range s.records {
 		if p, ok := rec.phase.(*running); ok {
 			for _, in := range p.settings.Instances {
-				wasHere := in.Bound && s.sharesHost(p) || rec.lastLost(&in) != ""
+				if in.Literal && !slices.Contains(rec.held, in.At.IP) && slices.Contains(own(), in.At.IP) {
+					rec.held = append(rec.held, in.At.IP)
+					s.save.fire()
+				}
+				wasHere := slices.Contains(rec.held, in.At.IP) || rec.lastLost(&in) != "" || in.Bound && s.sharesHost(p)
 				sockets[in.At] = sockets[in.At] || wasHere
 			}
 		}

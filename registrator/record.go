@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"cmp"
+	"net/netip"
 	"reflect"
 	"slices"
 	"time"
@@ -21,6 +22,8 @@ type record struct {
 	defs     []berth.ServiceDefinition
 	taken    map[string]string // service IDs that another container has, with its name
 	chain    []string          // IDs of the owners of its network
+
+	held []netip.Addr // the addresses in its labels that this host has had
 
 	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
 	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped

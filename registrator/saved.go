@@ -93,7 +93,8 @@ func (r *Registrator) loadOwned() error {
 	for id, c := range beforeBoot { // one that a power cut has ended for good is a crash
 		rec := s.record(id)
 		rec.name, rec.ending.services = c.Name, serviceNames(c.Services)
-		rec.gates, rec.phase = c.gates(), &unseen{clues: clues{Proofs: c.Proofs, Stopped: c.Stopped}}
+		rec.gates, rec.held = c.gates(), c.Held
+		rec.phase = &unseen{clues: clues{Proofs: c.Proofs, Stopped: c.Stopped, Held: c.Held}}
 	}
 	for _, crash := range f.Crashes {
 		s.crashes[crash.ContainerID] = &crash

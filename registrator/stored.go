@@ -19,6 +19,7 @@ type clues struct {
 	// These outlast a reboot.
 	Proofs  map[string]proxylabels.Verdict `json:",omitempty"` // of those names
 	Stopped bool                           `json:",omitempty"` // its end has been dealt with
+	Held    []netip.Addr                   `json:",omitempty"` // see record.held
 }
 
 // gates returns those for the saved proofs.
@@ -31,7 +32,7 @@ func (c clues) gates() map[string]*proxylabels.Gate {
 }
 
 func (rec *record) clues() clues {
-	c := clues{Probe: new(string), Stopped: rec.stopped(), Proofs: map[string]proxylabels.Verdict{}}
+	c := clues{Probe: new(string), Stopped: rec.stopped(), Held: rec.held, Proofs: map[string]proxylabels.Verdict{}}
 	for name, gate := range rec.gates {
 		c.Proofs[name] = gate.Verdict()
 	}
@@ -50,10 +51,10 @@ func (rec *record) clues() clues {
 	return c
 }
 
-// worthSaving reports whether instances depend on the container: its own, or those whose proxy it may be. So does a
-// proof, at its next start.
+// worthSaving reports whether instances depend on the container: its own, or those whose proxy it may be. So do a
+// proof and a held address, at its next start.
 func (rec *record) worthSaving() bool {
-	if p, ok := rec.phase.(*unseen); ok && p.PID != 0 || len(rec.gates) > 0 {
+	if p, ok := rec.phase.(*unseen); ok && p.PID != 0 || len(rec.gates) > 0 || len(rec.held) > 0 {
 		return true
 	}
 	return len(rec.defs) > 0 || rec.running() && len(rec.lifetime().settings.Listeners) > 0
@@ -73,7 +74,7 @@ func (s *state) restore(f *owned) {
 		}
 		rec := s.record(id)
 		rec.name, rec.defs, rec.health, rec.phase = c.Name, c.Services, c.Health, p
-		rec.gates = c.gates()
+		rec.gates, rec.held = c.gates(), c.Held
 	}
 	s.findEnded()
 }

@@ -236,6 +236,7 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 		return reasonBadID, problem
 	}
 	s := Instance{port: a.port, Endpoint: a.target.endpoint, At: a.target.at}
+	s.Literal = ParseAddr(b.keys.firstOf(a.port, "ip", "address")) == s.At.IP
 	s.Bound = slices.Contains(b.bindings(a.port), s.At)
 	def := &s.Definition
 	*def = berth.ServiceDefinition{ID: id, Name: name.dns, Address: a.target.at.IP.String(), Port: a.target.at.Port.Number, TaggedAddresses: a.target.tagged}

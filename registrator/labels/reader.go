@@ -73,6 +73,7 @@ type Instance struct {
 	Endpoint   Socket                 // of the container itself, where checks go; zero: nowhere
 	At         Socket                 // where it is registered
 	Bound      bool                   // the port is published on the very address of At, and not on a wildcard
+	Literal    bool                   // a label spells that address out
 	port       Port
 }
 

@@ -49,11 +49,12 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 	h.Await(hasStatus("passing", "web", "labelled") + unharmed)
 
 	// The reboot takes the second address away.
-	h.Sh(run("second", "-p "+next+":8085:8080"))
+	h.Sh(run("second", "-p "+next+":8085:8080") + run("third", "-p 8086:8080 -l SERVICE_IP="+next))
+	h.Await("grep 'Held...." + next + "' /var/lib/berth/docker.json")
 	h.Reboot()
 	h.Await("berth doctor | grep 'lost " + next + " and has " + h.IP + ": correct PRIVATE_IP'") // Docker could not start it
 	h.Sh(bindAny + "; docker start second floating")
-	h.Await(hasStatus("critical", "second") + hasStatus("passing", "web") + unharmed)
+	h.Await(hasStatus("critical", "second", "third") + hasStatus("passing", "web") + unharmed)
 }
 
 // TestFalseHealth_DockerProxy has docker-proxy accept the connections of TCP checks.
