@@ -41,6 +41,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 		"alias pay-lost":           "Host c has lost the address of pay and 2 more [a.lan b.lan pay]",
 		"remote-alias pay-drained": "one is drained, and the checks of shop follow it [shop]",
 		"two-ports":                "pay is down: no instance is healthy [pay pay-admin]",
+		"web-alias":                "web is degraded, and takes other services down [shop]",
 		"port warm-up":             "",
 		"unhealthy":                "a.lan is down: no instance is healthy [a.lan b.lan]",
 		"unhealthy left-alone":     "",
@@ -76,6 +77,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"only-passing": func() { f.Reports["b"].OnlyPassing = true },
 				"remote-alias": func() { shop(berth.CheckTarget{AliasNode: "C", AliasService: "one"}) },
 				"self-alias":   func() { shop(berth.CheckTarget{AliasService: "shop"}) },
+				"web-alias":    func() { shop(alias.Definition); f.check(0, "http", "one", critical, "500") },
 				"old-alias":    func() { shop(berth.CheckTarget{}) },
 				"two-ports": func() {
 					n := f.Nodes[2]

@@ -45,9 +45,10 @@ func (c *catalog) serviceProblems() (list []Problem) {
 				p.What = s.Name + " has no healthy instance, but its proxy still routes it"
 			}
 		}
-		p = kind.New(p, s.Name)
-		p.markDown(c.takenDown(ownChecks(s)))
-		list = append(list, p)
+		if p.markDown(c.takenDown(ownChecks(s))); len(p.Down) > 0 && !s.Down { // alert rules select outages by their kind
+			kind, p.What = KindServiceDown, s.Name+" is degraded, and takes other services down"
+		}
+		list = append(list, kind.New(p, s.Name))
 	}
 	return append(list, c.sharedProblems()...)
 }

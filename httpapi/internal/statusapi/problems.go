@@ -91,7 +91,7 @@ func (h *Handlers) readableProblems(c *web.Call, all []problems.Problem) []probl
 		case readsProblem(c, p):
 		case len(p.Down) > 0 && (p.Kind == problems.KindServiceDown || p.Kind == problems.KindServiceDegraded):
 			p = problems.KindServiceDown.New(problems.Problem{Service: p.Down[0], Down: p.Down, Datacenter: p.Datacenter,
-				Since: p.Since, Why: "its checks follow something that the token may not read"}, p.ID)
+				Since: p.Since, Why: "it shares the cause with a service or host that the token may not read"}, p.ID)
 		case p.Kind == problems.KindCertificate && h.cfg.Store.Leader() == "":
 			// It is this agent's own, which can verify no token. `berth health` tells anybody as much.
 			p = p.Kind.New(problems.Problem{What: "This host has no valid host certificate",
