@@ -207,7 +207,7 @@ func TestDomain_Layouts(t *testing.T) {
 		s.edge.Sh("berth instances " + name + " | grep 'not proven'")
 	})
 	s.a.Sh("docker stop proxy")
-	s.edge.Await("berth doctor | grep '" + name + " is down'")
+	s.edge.Await("berth doctor | grep 'CRITICAL.*proxy.* does not serve " + name + "'")
 	s.a.Sh("docker start proxy")
 
 	t.Log("the other datacenter takes over")
