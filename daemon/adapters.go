@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -23,7 +22,10 @@ func (d *daemon) situation(ctx context.Context, service string) choice.Situation
 func (d *daemon) hiddenMachine(ctx context.Context, service string) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second) // `berth explain` waits for it
 	defer cancel()
-	return cmp.Or(problems.HiddenName(ctx, d.dns, service), d.dns.ShadowedMachine(ctx, service))
+	if name := problems.HiddenName(ctx, d.dns, service); name != "" {
+		return name
+	}
+	return d.dns.ShadowedMachine(ctx, service)
 }
 
 // monitored is problems.Cluster.

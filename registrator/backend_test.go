@@ -1,11 +1,9 @@
 package registrator_test
 
 import (
-	"bytes"
 	"context"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -17,13 +15,7 @@ import (
 
 // A TCP check that is restored without its backend would pass at docker-proxy until the engine responds.
 func TestStored_ATCPCheckKeepsItsBackend(t *testing.T) {
-	fixture, err := os.ReadFile("testdata/docker-backend-v1.json")
-	testutil.NoError(t, err)
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	fixture = bytes.Replace(fixture, []byte("this boot"), bytes.TrimSpace(boot), 1)
-	fixture = bytes.ReplaceAll(fixture, []byte("node1"), []byte(realNode))
-	dir := t.TempDir()
-	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+	dir := dataDirWith(t, "docker-backend-v1.json")
 	bubble(t, (*enginetest.Engine).Down, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
 		h.pass(time.Second)
 		h.rec.mu.Lock()
@@ -34,11 +26,8 @@ func TestStored_ATCPCheckKeepsItsBackend(t *testing.T) {
 
 // Without the stored sighting, an address in a label that the host lacks could be that of a NAT gateway.
 func TestStored_AnAddressThatARebootHasTaken(t *testing.T) {
-	fixture, err := os.ReadFile("testdata/docker-held-v1.json")
-	testutil.NoError(t, err)
 	for address, lost := range map[string]bool{"198.51.100.77": true, "198.51.100.78": false} {
-		dir := t.TempDir()
-		testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+		dir := dataDirWith(t, "docker-held-v1.json")
 		run := func(e *enginetest.Engine) {
 			e.Run(webContainer("web", "1000", func(c *enginetest.Container) { c.Labels["SERVICE_IP"] = address }))
 		}

@@ -90,14 +90,21 @@ func TestLiveRestore_FailuresCountInTheStartPeriod(t *testing.T) {
 	})
 }
 
-func TestLiveRestore_StoredFormatOpens(t *testing.T) {
-	fixture, err := os.ReadFile("testdata/docker-health-v1.json")
+// dataDirWith returns a data directory whose docker.json is a fixture, with this node and boot filled in.
+func dataDirWith(t *testing.T, name string) string {
+	t.Helper()
+	fixture, err := os.ReadFile("testdata/" + name)
 	testutil.NoError(t, err)
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	fixture = bytes.Replace(fixture, []byte("this boot"), bytes.TrimSpace(boot), 1)
 	fixture = bytes.ReplaceAll(fixture, []byte("node1"), []byte(realNode))
 	dir := t.TempDir()
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "docker.json"), fixture, 0o600))
+	return dir
+}
+
+func TestLiveRestore_StoredFormatOpens(t *testing.T) {
+	dir := dataDirWith(t, "docker-health-v1.json")
 	run := func(e *enginetest.Engine) { e.Run(webContainer("web", "1000", withHealthcheck)) }
 	bubble(t, run, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
 		h.pass(time.Second)

@@ -56,8 +56,7 @@ func (h *Hosts) Has(node string) (found bool) {
 
 // Health rates an instance.
 func (r Rules) Health(e *berth.HealthEntry) Health {
-	status := e.Status()
-	passes := status == berth.StatusPassing || status != berth.StatusCritical && !r.OnlyPassing
+	passes := !r.excludes(e.Status())
 	switch {
 	case passes && r.Failed.Has(e.Node.Name):
 		return HostFailed
@@ -102,7 +101,7 @@ func (r Rules) mayHold(e *berth.HealthEntry) bool {
 	forbids := func(c *berth.Check) bool {
 		switch {
 		case c.Status != berth.StatusCritical:
-			return r.Excludes(c)
+			return r.excludes(c.Status)
 		case stop >= 0: // a check that passes while the container runs has this output too
 			return c.Output != berth.OutputStopping || !recent(e.Checks[stop])
 		}

@@ -38,15 +38,15 @@ func IsContainerState(c *berth.Check) bool {
 	return strings.HasPrefix(c.CheckID, berth.DockerCheckPrefix) && !proxied.ChecksProxy(c)
 }
 
-// Excludes reports whether a check keeps its instance from being healthy.
-func (r Rules) Excludes(c *berth.Check) bool {
-	return c.Status == berth.StatusCritical || r.OnlyPassing && c.Status == berth.StatusWarning
+// excludes reports whether a check with this status keeps its instance from being healthy.
+func (r Rules) excludes(status string) bool {
+	return status == berth.StatusCritical || r.OnlyPassing && status == berth.StatusWarning
 }
 
 // State returns the state of an instance, and the Cause among its checks.
 func (r Rules) State(e *berth.HealthEntry) (State, *berth.Check) {
 	cause := Cause(e.Checks)
-	passes := cause == nil || !r.Excludes(cause)
+	passes := cause == nil || !r.excludes(cause.Status)
 	switch {
 	case passes && r.Failed.Has(e.Node.Name):
 		return Lost, nil

@@ -52,12 +52,13 @@ type Config struct {
 
 // Reloader is safe for concurrent use.
 type Reloader struct {
-	cfg       Config
-	mu        sync.Mutex                     // held by a reload
-	applied   atomic.Pointer[options.Config] // nil before the first reload
-	failed    atomic.Bool
-	ended     signal.Broadcast
-	succeeded chan struct{}
+	cfg          Config
+	mu           sync.Mutex                     // held by a reload
+	applied      atomic.Pointer[options.Config] // nil before the first reload
+	needsRestart atomic.Pointer[[]string]
+	failed       atomic.Bool
+	ended        signal.Broadcast
+	succeeded    chan struct{}
 }
 
 // New starts nothing.
@@ -68,8 +69,10 @@ func (r *Reloader) Applied() *options.Config { return cmp.Or(r.applied.Load(), r
 
 // NeedsRestart returns the keys that the last successful reload has found changed, and that only a restart applies.
 func (r *Reloader) NeedsRestart() []string {
-	late, restart := r.cfg.AtStart.Changed(r.Applied())
-	return append(restart, slices.DeleteFunc(late, func(key string) bool { return !r.unopened(key) })...)
+	if keys := r.needsRestart.Load(); keys != nil {
+		return *keys
+	}
+	return nil
 }
 
 // Ended returns a channel that is closed at the end of the next reload, whatever its result.
@@ -103,8 +106,13 @@ func (r *Reloader) Reload() (*apitypes.Reloaded, error) {
 		f()
 	}
 	applied, _ := r.Applied().Changed(next)
+	late, restart := r.cfg.AtStart.Changed(next)
+	out := &apitypes.Reloaded{
+		Applied:      slices.DeleteFunc(applied, r.unopened),
+		NeedsRestart: append(restart, slices.DeleteFunc(late, func(key string) bool { return !r.unopened(key) })...),
+	}
 	r.applied.Store(next)
-	out := &apitypes.Reloaded{Applied: slices.DeleteFunc(applied, r.unopened), NeedsRestart: r.NeedsRestart()}
+	r.needsRestart.Store(new(out.NeedsRestart))
 	signal.Wake(r.succeeded)
 	for _, w := range next.Warnings {
 		r.cfg.Log.Warn(w)

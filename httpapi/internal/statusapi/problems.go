@@ -89,7 +89,7 @@ func (h *Handlers) readableProblems(c *web.Call, all []problems.Problem) []probl
 		p.Down = slices.DeleteFunc(slices.Clone(p.Down), hiddenService)
 		switch {
 		case readsProblem(c, p):
-		case len(p.Down) > 0 && (p.Kind == problems.KindServiceDown || p.Kind == problems.KindServiceDegraded):
+		case len(p.Down) > 0 && p.Kind == problems.KindServiceDown:
 			p = problems.KindServiceDown.New(problems.Problem{Service: p.Down[0], Down: p.Down, Datacenter: p.Datacenter,
 				Since: p.Since, Why: "it shares the cause with a service or host that the token may not read"}, p.ID)
 		case p.Kind == problems.KindCertificate && h.cfg.Store.Leader() == "":
