@@ -182,3 +182,14 @@ func TestWait_ForAnInstanceInAnOverlay(t *testing.T) {
 		"Service":{"Service":"web","Address":"10.0.1.5","TaggedAddresses":{"overlay":{"Address":"10.0.1.5"}}}}`), nil))
 	a.run("wait", "-timeout", "10s", "web.service.consul").mustSay(t, 0, "healthy in DNS")
 }
+
+// The catalog also finds a service by the spelling in its label, and then returns instances with another name.
+func TestVerdict_OfAServiceByItsOriginalSpelling(t *testing.T) {
+	h := startWaitHost(t, "")
+	h.engine.Run(enginetest.Container{
+		Name: "one", Image: "app", Exposed: []string{"80/tcp"}, Labels: map[string]string{"SERVICE_NAME": "my_app"},
+	})
+	h.wait("my-app").mustSay(t, 0, "is healthy in DNS")
+	t.Run("wait", func(t *testing.T) { h.wait("-timeout=1ns", "my_app").mustSay(t, 0, "is healthy in DNS") })
+	t.Run("drain", func(t *testing.T) { h.run("drain", "my_app").mustSay(t, 1, "my-app will not resolve") })
+}

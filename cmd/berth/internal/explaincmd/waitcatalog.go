@@ -32,6 +32,7 @@ type catalogLook struct {
 	node        string // the agent's
 	datacenter  string // "": the agent's
 	onlyPassing bool
+	peers       map[*berth.HealthEntry][]*berth.HealthEntry // the list that had it, under whichever spelling
 	assessed    map[*berth.HealthEntry]choice.Assessment
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
@@ -44,7 +45,7 @@ type catalogLook struct {
 func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
 	return &catalogLook{
 		subject: s, e: e, services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
-		assessed: map[*berth.HealthEntry]choice.Assessment{},
+		assessed: map[*berth.HealthEntry]choice.Assessment{}, peers: map[*berth.HealthEntry][]*berth.HealthEntry{},
 	}
 }
 
@@ -145,7 +146,7 @@ func datacenterIn(suffix string, domains ...string) (dc string, ok bool) {
 
 // instances returns all instances of a service.
 func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
-	list, known := l.services[strings.ToLower(service)]
+	list, known := l.services[service]
 	if known {
 		return list, nil
 	}
@@ -158,7 +159,10 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	if len(list) == 0 && (*filtered || l.e.Agent.Hidden.Load()) {
 		return nil, errHidden
 	}
-	l.services[service], l.services[strings.ToLower(service)] = list, list
+	l.services[service] = list
+	for _, x := range list {
+		l.peers[x] = list
+	}
 	return list, nil
 }
 
@@ -219,7 +223,7 @@ func (l *catalogLook) assess(x *berth.HealthEntry) (_ choice.Assessment, err err
 		return a, nil
 	}
 	var rules choice.Rules
-	all := l.services[strings.ToLower(x.Service.Name)]
+	all := l.peers[x]
 	if l.datacenter == "" && slices.ContainsFunc(all, func(o *berth.HealthEntry) bool { return o.Node.Name != l.node }) {
 		rules, err = inventory.Rules(l.e, all) // for the failed hosts
 	}

@@ -86,21 +86,28 @@ func (c *drainCommand) read(e *cli.Env, filter string, names ...string) (all []*
 	}
 	names = slices.AppendSeq(names, maps.Keys(matching))
 	slices.Sort(names)
-	for i, name := range names {
-		key := strings.ToLower(name) // the catalog finds a service in upper and lower case
-		if slices.ContainsFunc(names[:i], func(s string) bool { return strings.EqualFold(s, name) }) {
-			continue
+	for _, name := range names {
+		list, err := c.instances(e, name)
+		if err == nil && len(list) > 0 { // name may be another spelling of the service's
+			list, err = c.instances(e, list[0].Service.Name)
 		}
-		if _, known := c.services[key]; !known {
-			list, err := e.Agent.Health().Service(e.Ctx, name, client.CatalogQuery{Writable: true})
-			if err != nil {
-				return nil, err
-			}
-			c.services[key] = list
+		if err != nil {
+			return nil, err
 		}
-		all = append(all, c.services[key]...)
+		if len(list) > 0 && !slices.Contains(all, list[0]) {
+			all = append(all, list...)
+		}
 	}
 	return all, nil
+}
+
+// instances reads those of a service once.
+func (c *drainCommand) instances(e *cli.Env, name string) (_ []*berth.HealthEntry, err error) {
+	key := strings.ToLower(name) // the catalog finds a service in upper and lower case
+	if _, known := c.services[key]; !known {
+		c.services[key], err = e.Agent.Health().Service(e.Ctx, name, client.CatalogQuery{Writable: true})
+	}
+	return c.services[key], err
 }
 
 // meanings sorts instances by what the name means for each: is has a value for each of drainKinds. Two kinds with the same
