@@ -51,7 +51,8 @@ func (in *instance) proxyName() string {
 	return name
 }
 
-// index lets causeOf find an instance. A container stands for its first service, or else for its first host name.
+// index lets causeOf find an instance. A container's host names follow its first service, or else the first of them. Its other
+// services keep their own problems, which alert rules select by name.
 func (c *catalog) index(in *instance) {
 	c.troubled[newCause(inInstance, in.Node.Name, in.Service.ID)] = in
 	if !choice.IsContainerState(in.Cause) {
@@ -82,7 +83,7 @@ func (c *catalog) causeOf(in *instance, followers []*instance) cause {
 		return c.causeOfProxy(in, append(followers, in))
 	case in.Cause.Type == berth.CheckAlias:
 		return c.causeOfAlias(in, in.Cause, append(followers, in))
-	case choice.IsContainerState(in.Cause) && c.troubled[in.container()] != in:
+	case proxied.Is(in.Service.Meta) && choice.IsContainerState(in.Cause) && c.troubled[in.container()] != in:
 		return c.causeOf(c.troubled[in.container()], followers)
 	}
 	return ownChecks(in.of)
@@ -114,6 +115,8 @@ func (c *catalog) causeOfAlias(in *instance, alias *berth.Check, followers []*in
 	switch {
 	case c.troubled[target] != nil:
 		why = c.causeOf(c.troubled[target], followers)
+	case slices.ContainsFunc(c.Findings, func(f Finding) bool { return f.Kind == KindHostMissing && strings.EqualFold(f.Node, node) }):
+		why = newCause(inHost, node, "")
 	case id != "":
 		why = c.findCrash(node, func(x Crash) bool { return strings.HasPrefix(id, node+":"+x.Container+":") })
 	case alias.Definition.AliasNode == "": // an agent before 0.6.0 does not say what the check follows

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,7 +41,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 		"alias pay-drained":        "",
 		"alias pay-lost":           "Host c has lost the address of pay and 2 more [a.lan b.lan pay]",
 		"remote-alias pay-drained": "one is drained, and the checks of shop follow it [shop]",
-		"two-ports":                "pay is down: no instance is healthy [pay pay-admin]",
+		"two-ports":                "pay is down: no instance is healthy [pay]; pay-admin is down: no instance is healthy [pay-admin]",
 		"web-alias":                "web is degraded, and takes other services down [shop]",
 		"port warm-up":             "",
 		"unhealthy":                "a.lan is down: no instance is healthy [a.lan b.lan]",
@@ -49,6 +50,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 		"host-warns":               "host-check []",
 		"host-warns only-passing":  "host-check [a.lan b.lan pay]",
 		"remote-alias silent":      "host-silent [a.lan b.lan pay shop]",
+		"remote-alias reaped":      "host-missing [shop]",
 		"self-alias":               "shop is down: no instance is healthy [shop]",
 		"old-alias":                "shop is down: no instance is healthy [shop]",
 	} {
@@ -73,6 +75,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"pay-stops":    func() { f.check(2, "docker:one", "one", critical, "stopping") },
 				"pay-drained":  func() { f.check(2, berth.ServiceMaintenancePrefix+"one", "one", critical, "") },
 				"silent":       func() { f.silence(2) },
+				"reaped":       func() { f.Nodes, f.Findings = f.Nodes[:2], []Finding{{Kind: KindHostMissing, Node: "c"}} },
 				"host-warns":   func() { f.check(2, "load", "", berth.StatusWarning, "high") },
 				"only-passing": func() { f.Reports["b"].OnlyPassing = true },
 				"remote-alias": func() { shop(berth.CheckTarget{AliasNode: "C", AliasService: "one"}) },
@@ -101,6 +104,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				}
 				got = append(got, fmt.Sprint(p.What, " ", p.Down))
 			}
+			slices.Sort(got)
 			testutil.Equal(t, strings.Join(got, "; "), want)
 		})
 	}

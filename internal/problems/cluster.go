@@ -119,20 +119,21 @@ func Unreachable(datacenter string, primary bool, cause error, now time.Time) Pr
 }
 
 // withAbsentHosts adds the roster's absent hosts to the catalog's problems, so that each host has one. That of a failed
-// host stays, because it also knows the services.
-func (f *Facts) withAbsentHosts(list []Problem) []Problem {
-	for _, found := range f.Findings {
+// host stays.
+func (c *catalog) withAbsentHosts(list []Problem) []Problem {
+	for _, found := range c.Findings {
 		if found.Node == "" {
 			continue
 		}
 		p := found.Kind.New(Problem{Node: found.Node, Why: found.Why, Remedy: found.Remedy}, found.Node)
 		switch i := slices.IndexFunc(list, func(other Problem) bool { return other.ID == p.ID }); {
 		case i < 0:
+			p.markDown(c.takenDown(newCause(inHost, found.Node, "")))
 			list = append(list, p)
 		case found.Kind == KindTwoClusters:
 			list[i].Kind, list[i].Severity, list[i].What, list[i].Why = p.Kind, p.Severity, p.What, p.Why
 			fallthrough
-		case !f.isMember(found.Node):
+		case !c.isMember(found.Node):
 			list[i].Remedy = p.Remedy
 		}
 	}
