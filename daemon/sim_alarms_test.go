@@ -61,6 +61,24 @@ func TestAlarms_AReapedHostsServiceStaysDown(t *testing.T) {
 	})
 }
 
+func TestAlarms_AReapedMembersProblemNamesItsServices(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.prepare(1, 1)
+		c.certify()
+		s, reaped := c.servers[0], c.clients[0]
+		s.set(settings{"notify": settings{"command": []string{"true"}}})
+		each(c.hosts(), func(h *host) { h.set(settings{"reconnect_timeout": "3m"}); h.start() })
+		c.within(usual, c.whole)
+		reaped.deploy("pay")
+		s.deploy("shop", `"Check":{"AliasNode":"c1","AliasService":"pay"}`)
+		reaped.powerOff()
+		time.Sleep(15 * time.Minute)
+		c.now(s.mentions("/v1/catalog/services", "pay", false), s.mentions(problemsPath, `"Down":["pay","shop"]`, true))
+		testutil.Equal(c.t, s.agent().ServicesDown(), []string{"pay", "shop"})
+		testutil.Equal(c.t, len(s.logged("notification sent")), 1)
+	})
+}
+
 func TestRemedy_AfterAllHostsHaveMovedIsAJoin(t *testing.T) {
 	joinFirst := regexp.MustCompile("^[^`]*`berth join ADDRESS`")
 	simulateEach(t, map[string]int{"one server": 1, "three servers": 3}, func(c *cluster, servers int) {

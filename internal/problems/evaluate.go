@@ -38,6 +38,7 @@ type Service struct {
 type Result struct {
 	Problems []Problem
 	Services []Service
+	Reaped   []Service // see addReaped
 
 	nodes   []*berth.NodeServices
 	changed <-chan struct{} // closed when a report or the catalog has changed since

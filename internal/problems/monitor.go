@@ -48,6 +48,7 @@ type Cluster interface {
 	// Accepts reports whether a member's gossip port accepts a connection. It has a time limit of its own.
 	Accepts(ctx context.Context, node string) bool
 	Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error)
+	History(context.Context, berth.HistoryFilter, berth.QueryOptions) ([]*berth.HistoryEntry, berth.QueryMeta, error)
 }
 
 // Agents reaches the agents of the datacenter, this one included.
@@ -164,6 +165,9 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	m.expires, m.result.kept, m.result.changed = facts.Now.Add(reuse), facts.Now.Add(reuse/changeSpeedup), changed
 	m.firstSeen = Date(m.result.Problems, m.firstSeen, facts.Now)
 	m.result.Problems = m.Dismissed().Filter(m.result.Problems)
+	if leads {
+		m.result.addReaped(context.WithoutCancel(ctx), m.cluster, facts.Members)
+	}
 	Sort(m.result.Problems)
 	return m.result, nil
 }

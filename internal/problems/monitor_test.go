@@ -14,8 +14,9 @@ import (
 
 // countedCluster is led by this agent, and counts the reads of its catalog.
 type countedCluster struct {
-	fleet berth.Fleet
-	reads int
+	fleet   berth.Fleet
+	reads   int
+	history []*berth.HistoryEntry
 }
 
 func (*countedCluster) Leader() string                       { return "10.0.0.1:8300" }
@@ -31,6 +32,10 @@ func (*countedCluster) Members(bool) []berth.Member { return nil }
 
 func (*countedCluster) AutopilotHealth() (berth.AutopilotHealth, error) {
 	return berth.AutopilotHealth{Healthy: true}, nil
+}
+
+func (c *countedCluster) History(context.Context, berth.HistoryFilter, berth.QueryOptions) ([]*berth.HistoryEntry, berth.QueryMeta, error) {
+	return c.history, berth.QueryMeta{}, nil
 }
 
 func (c *countedCluster) Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error) {

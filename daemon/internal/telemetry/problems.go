@@ -6,11 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"berth"
 	"berth/daemon/internal/backup"
 	"berth/internal/problems"
 	"berth/store"
-	"berth/store/member"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -72,10 +70,7 @@ func (c *problemCollector) Collect(ch chan<- prometheus.Metric) {
 	for severity, n := range counts {
 		add(descProblems, n, severity)
 	}
-	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}
-	history, _, _ := c.store.History(ctx, berth.HistoryFilter{}, stale) // The registered services are shown in any case.
-	hasRoster := slices.ContainsFunc(c.store.Members(false), member.EnforcesCertificates)
-	for _, s := range append(reapedServices(history, result, hasRoster), result.Services...) {
+	for _, s := range slices.Concat(result.Reaped, result.Services) {
 		add(descDown, bit(s.Down), s.Name)
 		add(descInstances, float64(s.Healthy), s.Name, "healthy")
 		add(descInstances, float64(s.Failing), s.Name, "failing")
