@@ -27,6 +27,7 @@ type flap struct {
 	id         string // under which it is sent
 	problem    problems.Problem
 	open       bool
+	began      time.Time // Since of the first outage that counts
 	seen       time.Time // when it was last open
 	outages    int
 	downtime   time.Duration
@@ -44,7 +45,7 @@ func (all flaps) see(p problems.Problem, now time.Time, delay time.Duration, ser
 	if p.Kind == problems.KindCrash { // A supervisor may create a new container after each crash.
 		key.subject = p.Node + "/" + p.Container
 	}
-	f := cmp.Or(all[key], &flap{seen: now, deployed: map[string]bool{}})
+	f := cmp.Or(all[key], &flap{began: p.Since, seen: now, deployed: map[string]bool{}})
 	f.problem = p
 	if f.open {
 		f.downtime += now.Sub(f.seen)
@@ -99,7 +100,7 @@ func (f *flap) discountRedeploy(services serviceLookup) {
 		f.deployed[identity] = true
 	}
 	if states == nil || len(f.deployed) > known {
-		f.outages, f.downtime, f.longestGap = 1, 0, 0
+		f.outages, f.downtime, f.longestGap, f.began = 1, 0, 0, f.problem.Since
 	}
 }
 
@@ -113,7 +114,7 @@ func (all flaps) holdOpen(events map[string]Event) {
 		if p.ID != f.id {
 			delete(events, p.ID)
 		}
-		p.ID = f.id
+		p.ID, p.Since = f.id, f.began
 		p.Why = fmt.Sprintf("this has happened %d times; the last time, %s", f.outages, p.Why)
 		if e := events[p.ID]; e.Event != Opened || !outranks(e.Problem, p) {
 			events[p.ID] = Event{Event: Opened, Problem: p, Flapping: true}

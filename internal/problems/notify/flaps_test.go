@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
@@ -60,6 +61,15 @@ func TestFlapping_OpensOnceAndClosesAfterACalm(t *testing.T) {
 			d.hold(32, "a closed "+kind)
 		})
 	}
+}
+
+func TestFlapping_DatesFromTheFirstOutage(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.deployShop(1)
+		p, began := shopDown, time.Now()
+		d.alternate(20, 10, "a opened service-down", func(int) problems.Problem { p.Since = time.Now(); return p })
+		testutil.Equal(t, d.agents["a"].Ledger()[p.ID].Problem.Since.Sub(began), 0)
+	})
 }
 
 func TestFlapping_LongOutagesAreNoStorm(t *testing.T) {
