@@ -27,11 +27,13 @@ const (
 // TextLost says why an instance of a failed host is not healthy.
 const TextLost = "its host does not answer"
 
-// IsDrain reports whether a check is the maintenance of an instance or of a host.
-func IsDrain(c *berth.Check) bool {
-	return c.Type == berth.CheckMaintenance || c.CheckID == berth.NodeMaintenanceCheckID ||
-		strings.HasPrefix(c.CheckID, berth.ServiceMaintenancePrefix)
+// IsMaintenance reports whether a check is an operator's drain of an instance or of a host. Those have the status "maintenance".
+func IsMaintenance(c *berth.Check) bool {
+	return c.CheckID == berth.NodeMaintenanceCheckID || strings.HasPrefix(c.CheckID, berth.ServiceMaintenancePrefix)
 }
+
+// IsDrain reports whether a check takes instances out on purpose: for maintenance, or because their host leaves.
+func IsDrain(c *berth.Check) bool { return c.Type == berth.CheckMaintenance || IsMaintenance(c) }
 
 // IsContainerState reports whether a check has the state of its instance's container.
 func IsContainerState(c *berth.Check) bool {

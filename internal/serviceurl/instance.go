@@ -48,7 +48,7 @@ func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Inst
 		in.Unhealthy = a.Reason
 	}
 	switch {
-	case a.State == choice.Drained:
+	case slices.ContainsFunc(e.Checks, choice.IsMaintenance):
 		in.Status = berth.StatusMaint
 	case a.State == choice.Lost, a.State == choice.Up && s.Rules.Suspect.Has(e.Node.Name):
 		in.Status, in.Unhealthy = berth.StatusCritical, cmp.Or(in.Unhealthy, choice.TextLost)

@@ -77,7 +77,7 @@ func (h *Handlers) localHealth(c *web.Call, s *berth.ServiceInstance) *agentHeal
 
 // aggregate returns the worst status: maintenance, critical, warning or passing.
 func aggregate(checks []*berth.Check) string {
-	if slices.ContainsFunc(checks, choice.IsDrain) {
+	if slices.ContainsFunc(checks, choice.IsMaintenance) {
 		return berth.StatusMaint
 	}
 	return berth.WorstStatus(checks)

@@ -110,7 +110,7 @@ func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.C
 	for _, check := range checks {
 		f := apitypes.FailingCheck{ID: check.CheckID, Name: check.Name, Type: check.Type, Status: check.Status, Notes: check.Notes, Output: check.Output,
 			Since: model.Moment(check.StatusSince), Until: model.Moment(check.Until)}
-		if choice.IsDrain(check) {
+		if choice.IsMaintenance(check) {
 			f.Status = berth.StatusMaint
 		}
 		out.Checks = append(out.Checks, f)

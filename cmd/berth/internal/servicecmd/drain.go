@@ -233,7 +233,7 @@ func (c *drainCommand) list(e *cli.Env) int {
 		return e.Errorf("Error listing what is drained: %v", err)
 	}
 	checks = slices.DeleteFunc(checks, func(k berth.Check) bool {
-		return !choice.IsDrain(&k) || c.node != "" && k.Node != c.node
+		return !choice.IsMaintenance(&k) || c.node != "" && k.Node != c.node
 	})
 	e.Result(checks)
 	if len(checks) == 0 {
