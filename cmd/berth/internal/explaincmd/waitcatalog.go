@@ -263,6 +263,8 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		l.notes = append(l.notes, service+" is left alone, and resolves as it did without its label: "+a.Reason)
 	} else if proof != proxied.Served {
 		l.notes = append(l.notes, "a route of "+service+" is not proven: "+proxied.WhyUnproven(x))
+	} else if a.Verdict != choice.Chosen { // it is as ready as it can be, so scripts go on
+		l.notes = append(l.notes, "DNS omits "+inventory.Place(x)+" from "+service+": "+a.Reason)
 	}
 	r, known := l.answers[service]
 	if !known {
