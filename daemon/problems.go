@@ -22,6 +22,7 @@ func (d *daemon) openProblems() (err error) {
 	d.peers = &problemrpc.Peers{Node: node, Cluster: d.store, Reporter: d.reporter}
 	d.monitor = problems.NewMonitor(d.cfg.Node.Datacenter, node, monitored{d.store, d}, d.peers, store.NewQueries(d.store))
 	d.reporter.Warnings = d.monitor.Dismissed
+	d.store.AnnounceOnlyPassing(d.cfg.DNS.Zone.OnlyPassing)
 	d.store.OnChange(d.monitor.CatalogChanged)
 	d.backups = backup.New(node, d.cfg.Backup, newBackupSource(d.store, d.cfg.Node.Datacenter, d.peers.InTouch), d.part("backup"))
 	ledger := datadir.Notified.In(d.cfg.Node.DataDir).Path

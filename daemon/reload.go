@@ -36,6 +36,7 @@ func (d *daemon) prepareComponents(next *options.Config) (func(), error) {
 		d.store.WantACLMode(next.ACL.Mode())
 		d.view.SetPolicy(next.ACL.DNS)
 		d.tokens.Configure(next.ACL.Tokens) // also wakes what follows the policy
+		d.store.AnnounceOnlyPassing(next.DNS.Zone.OnlyPassing)
 	}, nil
 }
 

@@ -42,6 +42,9 @@ func (s *Store) WantACLMode(mode string) { s.announcer.WantACLMode(mode) }
 // AnnounceNotifier tells the other agents how fit this one is to send notifications; "": not at all.
 func (s *Store) AnnounceNotifier(value string) { s.announcer.AnnounceNotifier(value) }
 
+// AnnounceOnlyPassing tells the other agents whether this one's DNS omits instances in warning.
+func (s *Store) AnnounceOnlyPassing(is bool) { s.announcer.AnnounceOnlyPassing(is) }
+
 // Join contacts the addresses and merges with their pools; it returns how many answered.
 func (s *Store) Join(addrs []string, wan bool) (int, error) {
 	if s.absence != "" {

@@ -8,6 +8,7 @@ import (
 
 	"berth/internal/choice"
 	"berth/internal/proxied"
+	"berth/store/member"
 
 	"berth"
 )
@@ -19,7 +20,8 @@ type catalog struct {
 	hosts    []failure           // those whose own check does not pass
 	troubled map[cause]*instance // those with a check that does not pass, under inInstance and inContainer
 	affected map[cause][]*instance
-	strict   int // how many hosts have only_passing
+
+	strict, lax int // how many hosts have only_passing, and how many lack it
 }
 
 // instance is one with a check that does not pass.
@@ -52,11 +54,7 @@ func newCatalog(f *Facts) *catalog {
 			c.hosts = append(c.hosts, failure{n.Node.Name, check})
 		}
 	}
-	for _, r := range f.Reports {
-		if r.OnlyPassing {
-			c.strict++
-		}
-	}
+	c.strict, c.lax = member.CountOnlyPassing(f.Members)
 	var troubled []*instance
 	all := choice.ByService(f.Nodes)
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -17,7 +17,6 @@ type Report struct {
 	// Unreachable has the members that gossip has as alive, and that have long accepted no connection.
 	Unreachable []string       `json:",omitempty"`
 	Bridges     *berth.Bridges `json:",omitempty"`
-	OnlyPassing bool           `json:",omitempty"` // of its DNS
 	// Silence is how long the agent has not answered. The leader sets it.
 	Silence time.Duration `json:"-"`
 

@@ -36,7 +36,7 @@ func (c *catalog) serviceProblems() (list []Problem) {
 		}
 		p.Why = fmt.Sprintf("checks %s for %s, on %s. %s", state, share, Names(p.Nodes), failures[0].output())
 		if state == "warn" && len(s.failed) > 0 && c.strict > 0 {
-			p.Why = fmt.Sprintf("dns_config.only_passing is set on %d of %d hosts, and %s", c.strict, len(c.Reports), p.Why)
+			p.Why = fmt.Sprintf("dns_config.only_passing is set on %d of %d hosts, and %s", c.strict, c.strict+c.lax, p.Why)
 		}
 		if s.Down {
 			kind, p.Down = KindServiceDown, []string{s.Name}

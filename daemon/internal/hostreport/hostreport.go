@@ -131,7 +131,7 @@ func (h *Reporter) diskFindings() (list []problems.Finding) {
 func (h *Reporter) Report() *problems.Report {
 	node, r := h.Options.Node.Name, &problems.Report{NoUDP: h.Store.FailedUDPProbes()}
 	r.Add(node, h.Findings())
-	r.Unreachable, r.OnlyPassing = h.Store.Unreachable(), h.Reloader.Applied().DNS.Zone.OnlyPassing
+	r.Unreachable = h.Store.Unreachable()
 	if h.Docker != nil {
 		r.Crashes, r.Bridges = h.Docker.Crashes(), h.Docker.Bridges()
 		r.AddContainers(node, h.Explainer.Explain(""), h.Agent.Overdue, h.Warnings())

@@ -31,6 +31,7 @@ type Announcer struct {
 	routesTag atomic.Pointer[string] // value of TagWANRoutes
 	diskTag   atomic.Bool            // problems.TagUnwritable is set
 	behind    atomic.Bool            // member.TagBehind is set
+	strict    atomic.Bool            // member.TagOnlyPassing is set
 	forGood   atomic.Bool            // see AnnounceLeave
 }
 
@@ -54,6 +55,9 @@ func (a *Announcer) GossipTags() map[string]string {
 	}
 	if a.behind.Load() {
 		t[member.TagBehind] = "1"
+	}
+	if a.strict.Load() {
+		t[member.TagOnlyPassing] = "1"
 	}
 	if !a.cfg.Self.Server {
 		return t
@@ -138,6 +142,13 @@ func (a *Announcer) AnnounceBehind(is bool) {
 	}
 }
 
+// AnnounceOnlyPassing sets member.TagOnlyPassing, or clears it.
+func (a *Announcer) AnnounceOnlyPassing(is bool) {
+	if a.strict.Swap(is) != is {
+		a.announceTags(a.directory.LAN)
+	}
+}
+
 // AnnounceTags tells the other agents that this one's tags have changed.
 func (a *Announcer) AnnounceTags() { a.announceTags(a.directory.LAN, a.directory.WAN) }
 
@@ -150,6 +161,7 @@ func (a *Announcer) announceTags(pools ...*gossip.Pool) {
 		tags := a.GossipTags()
 		if pool == a.directory.WAN {
 			delete(tags, member.TagBehind)
+			delete(tags, member.TagOnlyPassing)
 		}
 		err := pool.SetTags(tags)
 		a.tagging[i].Unlock()

@@ -126,6 +126,11 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 		all := c.services[strings.ToLower(name)]
 		rules, _ := inventory.Rules(e, all) // without them, the catalog's word stands
 		text, none := drainOutlook(name, rules, all, chosen, failovers)
+		if other, hosts := otherRules(e, rules, all); !none && hosts != "" {
+			if there, empty := drainOutlook(name, other, all, chosen, failovers); empty {
+				text, none = "on "+hosts+", "+there, true
+			}
+		}
 		if none && proxied.Is(x.Service.Meta) && proxied.ServesAPart(x) && e.Flags.Client.Datacenter == "" {
 			if _, foreign := leadsTo(e, name, all); foreign {
 				text, none = textLeftAlone, false

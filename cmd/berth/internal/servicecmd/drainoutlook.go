@@ -9,8 +9,10 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
+	"berth/internal/client"
 	"berth/internal/failover"
 	"berth/internal/proxied"
+	"berth/store/member"
 )
 
 const (
@@ -119,6 +121,22 @@ func unhealthyOutlook(takesLastHeld bool, unproven string) (text string, none bo
 		return "no host whose proxy has served it is healthy now", false
 	}
 	return "no instance is healthy now", false
+}
+
+// otherRules returns the rules of the hosts that judge an instance in warning differently, and words for those hosts, or "".
+func otherRules(e *cli.Env, rules choice.Rules, all []*berth.HealthEntry) (_ choice.Rules, hosts string) {
+	if !slices.ContainsFunc(all, func(x *berth.HealthEntry) bool { return x.Status() == berth.StatusWarning }) {
+		return rules, ""
+	}
+	members, _ := e.Agent.Agent().Members(e.Ctx, client.MemberQuery{}) // without them, the agent's rules stand for all
+	switch with, without := member.CountOnlyPassing(members); {
+	case !rules.OnlyPassing && with > 0:
+		hosts = "hosts with only_passing"
+	case rules.OnlyPassing && with > 0 && without > 0: // agents of 0.5.0 never have the tag
+		hosts = "hosts without only_passing"
+	}
+	rules.OnlyPassing = !rules.OnlyPassing
+	return rules, hosts
 }
 
 // readFailovers takes up to 2 s, because the agent asks the other datacenters.
