@@ -168,7 +168,12 @@ func (o *overall) compare(a *liveAgent, service string, pair [2]instanceState) {
 	same("instances", inList, addresses)
 	explained := printed[struct{ Services []serviceurl.Report }](a, "explain", service).Services[0]
 	same("explain", explained.Clients[len(explained.Clients)-1].A, addresses)
-	same("wait", a.run("wait", "-timeout=1ns", service).status == 0, up)
+	waited := a.run("wait", "-timeout=1ns", service)
+	same("wait", waited.status == 0, up)
+	if up {
+		named := strings.Count(waited.stdout, ",") + 1
+		same("wait's instances, less those in its notes", named-strings.Count(waited.stderr, "DNS omits"), len(addresses))
+	}
 	down := !up && (pair[0].fault || pair[1].fault)
 	same("doctor", slices.Contains(o.down, service), down)
 	same("the metric", strings.Contains(o.metrics, `berth_service_down{datacenter="dc1",service="`+service+`"} 1`), down)
@@ -192,6 +197,37 @@ func TestVerdict_ADrainSaysThatLastKnownKeepsTheAddress(t *testing.T) {
 		t.Error(said)
 	}
 	testutil.Equal(t, a.addresses("web"), before)
+}
+
+func TestVerdict_ADrainConsidersEachHostsOnlyPassing(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "dns.yaml")
+	testutil.NoError(t, os.WriteFile(file, []byte("dns_config: {only_passing: true}"), 0o600))
+	lax := startLive(t, "-dns-port", "18600")
+	strict := startLiveWith(t, "", "-node", "c1", "-data-dir", t.TempDir(), "-retry-join", lax.ip()+":18301",
+		"-dns-port", "18600", "-config-file", file)
+	lax.register("busy", 1, instanceStates[1])
+	lax.register("web", 2, instanceStates[1])
+	lax.register("web", 1, instanceStates[0])
+	strict.want("wait", "web")
+	lax.soonSays("doctor", hasProblems, "only_passing is set on 1 of 2 hosts")
+	testutil.NoError(t, lax.says("drain web1", 1, "on hosts with only_passing, no healthy instance will be left"))
+	testutil.NoError(t, strict.says("drain busy1", 1, "on hosts without only_passing, no healthy instance will be left"))
+	lax.want("drain", "-yes", "-wait", "web1")
+	testutil.Equal(t, fmt.Sprint(lax.addresses("web"), strict.addresses("web")), "[127.0.9.2] []")
+
+	lax.want("drain", "-end", "web1")
+	testutil.NoError(t, os.WriteFile(file, []byte("dns_config: {only_passing: false}"), 0o600))
+	strict.want("reload")
+	lax.soonSays("drain web1", 0, "1 healthy instance will be left")
+}
+
+func TestVerdict_ALeavingHostIsCriticalAndNoDrainToEnd(t *testing.T) {
+	a := startLive(t)
+	a.catalogPut("register", `{"Node": "x", "Address": "127.0.9.1", "Service": {"Service": "web"},
+		"Check": {"CheckID": "_node_drain", "Name": "Node is leaving", "Type": "maintenance", "Status": "critical"}}`)
+	testutil.Equal(t, fmt.Sprint(printed[[]struct{ Status, State string }](a, "instances")), "[{critical drained}]")
+	testutil.Equal(t, printed[struct{ Services []serviceurl.Report }](a, "explain", "web").Services[0].Instances[0].Status, "critical")
+	testutil.Equal(t, len(printed[[]berth.Check](a, "drain")), 0)
 }
 
 func TestVerdict_AliasesShareTheProblemOfTheirTarget(t *testing.T) {
@@ -242,4 +278,17 @@ func TestExplain_NamesTheMachineThatAShortNameHides(t *testing.T) {
 		got, _, _ := strings.Cut(rest, ". ")
 		testutil.Equal(t, got, want)
 	}
+}
+
+func TestInstances_MarkTheFailedHostsOfAnOlderAgent(t *testing.T) {
+	agent := newFakeAgent(t, map[string]string{
+		"GET /v1/agent/self": `{"Config": {"NodeName": "a"}}`,
+		"GET /v1/catalog/instances": `{"Nodes": [{"Node": "b", "Instances": [{"ID": "web", "Service": "web", "Status": "passing"}]},
+			{"Node": "c", "Instances": [{"ID": "web", "Service": "web", "Status": "passing"}]}]}`,
+		"GET /v1/agent/reach/web": `{"Instances": [{"Node": "b", "ID": "web", "Status": "critical"}]}`,
+	})
+	said := berthCommand(t, nil, "", "instances", "-stale", "-format=json", "-http-addr", agent.URL)
+	list, err := client.Decode[[]struct{ Node, Status string }]([]byte(said.stdout))
+	testutil.NoError(t, err)
+	testutil.Equal(t, fmt.Sprint(list), "[{b critical} {c passing}]")
 }

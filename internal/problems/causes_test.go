@@ -77,7 +77,7 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"silent":       func() { f.silence(2) },
 				"reaped":       func() { f.Nodes, f.Findings = f.Nodes[:2], []Finding{{Kind: KindHostMissing, Node: "c"}} },
 				"host-warns":   func() { f.check(2, "load", "", berth.StatusWarning, "high") },
-				"only-passing": func() { f.Members[1].Tags = map[string]string{"only_passing": "1"} },
+				"only-passing": func() { f.Members[1].Tags["only_passing"] = "1" },
 				"remote-alias": func() { shop(berth.CheckTarget{AliasNode: "C", AliasService: "one"}) },
 				"self-alias":   func() { shop(berth.CheckTarget{AliasService: "shop"}) },
 				"web-alias":    func() { shop(alias.Definition); f.check(0, "http", "one", critical, "500") },

@@ -68,7 +68,7 @@ func TestFlapping_DatesFromTheFirstOutage(t *testing.T) {
 		d.deployShop(1)
 		p, began := shopDown, time.Now()
 		d.alternate(20, 10, "a opened service-down", func(int) problems.Problem { p.Since = time.Now(); return p })
-		testutil.Equal(t, d.agents["a"].Ledger()[p.ID].Problem.Since.Sub(began), 0)
+		testutil.Equal(t, d.agents["a"].Ledger()[p.ID].Problem.Since.Sub(began), time.Duration(0))
 	})
 }
 

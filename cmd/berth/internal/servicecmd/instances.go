@@ -2,6 +2,7 @@ package servicecmd
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"berth/internal/apitypes"
 	"berth/internal/choice"
 	"berth/internal/client"
+	"berth/internal/serviceurl"
 )
 
 var instancesSpecs = []cli.Spec{{
@@ -94,7 +96,14 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 		return e.Errorf("Error: give one name; got %q", args)
 	}
 	e.Agent = e.Agent.Live()
-	all, err := withOwnRules(e).Catalog().Fleet(e.Ctx)
+	agent, quiet := e.Agent, e.Agent.Stale()
+	quiet.Warn, quiet.Refused = nil, nil
+	self, err := quiet.Agent().Self(e.Ctx)
+	own := err == nil && strings.EqualFold(cmp.Or(e.Flags.Client.Datacenter, self.Config.Datacenter), self.Config.Datacenter)
+	if own { // the verdicts are those of the agent's DNS, also if the leader responds
+		agent = agent.OnlyPassing(self.DebugConfig.DNSOnlyPassing)
+	}
+	all, err := agent.Catalog().Fleet(e.Ctx)
 	if err != nil {
 		e.Errorf("Error reading the instances: %v", err)
 		if !e.Flags.Client.Stale && errors.Is(err, client.ErrNoLeader) {
@@ -105,6 +114,9 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	found := slices.DeleteFunc(inventory.Instances(all), func(x inventory.Instance) bool { return len(args) > 0 && !x.HasName(args[0]) })
 	if len(found) == 0 {
 		defer inventory.SuggestIfUnknown(e, cmp.Or(args...))
+	}
+	if own && (e.Flags.Client.Stale || self.Stats["consul"]["leader_addr"] == "") {
+		askOlderAgent(e.Ctx, quiet, self.Config.NodeName, found)
 	}
 	markFailedHosts(found)
 	if c.broken {
@@ -127,14 +139,22 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	return 0
 }
 
-// withOwnRules returns a client whose list has the verdicts of the agent's own DNS, also if the leader responds.
-func withOwnRules(e *cli.Env) *client.Client {
-	quiet := e.Agent.Stale()
-	quiet.Warn, quiet.Refused = nil, nil
-	if self, err := quiet.Agent().Self(e.Ctx); err == nil && e.Flags.Client.Datacenter == "" {
-		return e.Agent.OnlyPassing(self.DebugConfig.DNSOnlyPassing)
+// askOlderAgent finds the failed hosts if the list has no states. Before 0.6.0, only a service's report shows them.
+func askOlderAgent(ctx context.Context, agent *client.Client, node string, all []inventory.Instance) {
+	reports := map[string]serviceurl.Report{}
+	for i, x := range all {
+		if x.State != "" || x.Node == node || x.Status == berth.StatusCritical {
+			continue
+		}
+		if _, known := reports[x.Service]; !known {
+			reports[x.Service], _ = agent.Agent().Reach(ctx, x.Service) // without it, the catalog's word stands
+		}
+		for _, in := range reports[x.Service].Instances {
+			if in.Node == x.Node && in.ID == x.ID && in.Status == berth.StatusCritical {
+				all[i].State = choice.Lost
+			}
+		}
 	}
-	return e.Agent
 }
 
 // markFailedHosts shows the instances of failed hosts as a leader would have recorded them.
