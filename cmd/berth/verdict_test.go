@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"berth/internal/problems"
 	"berth/internal/serviceurl"
 	"berth/internal/testkit/testutil"
+	"berth/registrator/enginetest"
 )
 
 // instanceState is a state in which the catalog can have an instance.
@@ -96,14 +98,68 @@ func TestVerdict_EveryConsumerAgreesWithDNS(t *testing.T) {
 					a.register(service, 2, second)
 				}
 			}
-			a.register("last", 1, instanceState{status: "critical"})
-			var all overall
-			testutil.Eventually(t, 20*time.Second, 50*time.Millisecond, func() error { return all.read(a) })
-			for service, pair := range pairs {
-				all.compare(a, service, pair)
-				compareDrain(a, service, pair)
-			}
+			a.compareAll(pairs)
 		})
+	}
+}
+
+func TestVerdict_EveryConsumerAgreesAboutContainers(t *testing.T) {
+	engine, address := serveEngine(t)
+	a := startLive(t, "-docker", address, "-dns-port", "18600", "-config", "dns_config: {hold_last_healthy: 0s}")
+	states := []instanceState{
+		{name: "healthy", status: "healthy"}, {name: "spare", status: "healthy", backup: true},
+		{name: "starting", status: "starting"}, {name: "stopping", status: "stopping"},
+		{name: "unhealthy", status: "failing", fault: true}, {name: "paused", status: "failing", fault: true},
+	}
+	pairs, want := map[string][2]instanceState{}, map[string]string{}
+	run := func(service string, n int, s instanceState) {
+		name := fmt.Sprint(service, n)
+		id := engine.Run(enginetest.Container{
+			Name: name, Image: "app", StopTimeout: new(3600),
+			Networks: map[string]enginetest.Network{"bridge": {ID: "netbridge", IP: fmt.Sprint("127.0.8.", len(want)+2)}},
+			Ports:    map[string][]enginetest.Binding{"80/tcp": {{HostIP: "0.0.0.0", HostPort: "80"}}},
+			Labels: map[string]string{
+				"SERVICE_NAME": service, "SERVICE_ID": name, "SERVICE_IP": fmt.Sprint("127.0.9.", n), "SERVICE_DNS_BACKUP": fmt.Sprint(s.backup),
+			},
+		})
+		switch want[name] = s.status; s.name {
+		case "starting", "unhealthy":
+			engine.SetHealth(id, s.name, "")
+		case "paused":
+			engine.Pause(id)
+		case "stopping":
+			a.want("wait", name)
+			engine.Kill(id, 15)
+		}
+	}
+	for _, first := range states {
+		for _, second := range states {
+			service, pair := first.name+"-"+second.name, [2]instanceState{first, second}
+			pairs[service] = pair
+			run(service, 1, first)
+			run(service, 2, second)
+		}
+	}
+	testutil.Eventually(t, 20*time.Second, 50*time.Millisecond, func() error {
+		got := map[string]string{}
+		for _, x := range printed[[]struct{ ID, State string }](a, "instances") {
+			got[x.ID] = x.State
+		}
+		if !maps.Equal(got, want) {
+			return fmt.Errorf("states %v, want %v", got, want)
+		}
+		return nil
+	})
+	a.compareAll(pairs)
+}
+
+func (a *liveAgent) compareAll(pairs map[string][2]instanceState) {
+	a.register("last", 1, instanceState{status: "critical"})
+	var all overall
+	testutil.Eventually(a.t, 20*time.Second, 50*time.Millisecond, func() error { return all.read(a) })
+	for service, pair := range pairs {
+		all.compare(a, service, pair)
+		compareDrain(a, service, pair)
 	}
 }
 
@@ -152,12 +208,12 @@ func (o *overall) compare(a *liveAgent, service string, pair [2]instanceState) {
 	for _, x := range o.fleet.Nodes[0].Instances {
 		healthyInUI = healthyInUI || x.Service == service && x.State == "healthy"
 		if x.Service == service && x.Verdict == "chosen" {
-			inUI = append(inUI, x.Address)
+			inUI = append(inUI, strings.TrimSuffix(x.Address, ":80"))
 		}
 	}
 	for _, x := range o.listed {
 		if x.Service == service && x.Verdict == "chosen" {
-			inList = append(inList, x.Address)
+			inList = append(inList, strings.TrimSuffix(x.Address, ":80"))
 		} else if x.Service == service {
 			same("a reason in instances", x.Reason != "", true)
 		}
