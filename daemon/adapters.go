@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"berth"
@@ -10,6 +11,7 @@ import (
 	"berth/internal/choice"
 	"berth/internal/problems"
 	"berth/store"
+	"berth/store/member"
 	"berth/store/state"
 )
 
@@ -35,6 +37,10 @@ type monitored struct {
 }
 
 func (m monitored) Unheard() []string { return store.LiveOf(m.Store).Unheard() }
+
+func (m monitored) HasRoster() bool {
+	return slices.ContainsFunc(m.Members(false), member.EnforcesCertificates)
+}
 
 func (m monitored) Accepts(ctx context.Context, node string) bool {
 	return store.LiveOf(m.Store).Accepts(ctx, node)

@@ -8,7 +8,6 @@ import (
 
 	"berth/internal/choice"
 	"berth/internal/proxied"
-	"berth/store/member"
 
 	"berth"
 )
@@ -54,7 +53,7 @@ func newCatalog(f *Facts) *catalog {
 			c.hosts = append(c.hosts, failure{n.Node.Name, check})
 		}
 	}
-	c.strict, c.lax = member.CountOnlyPassing(f.Members)
+	c.strict, c.lax = CountOnlyPassing(f.Members)
 	var troubled []*instance
 	all := choice.ByService(f.Nodes)
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -45,6 +45,8 @@ type Cluster interface {
 	// Choices returns Facts.Rules and Facts.Failovers.
 	Choices(context.Context) (choice.Rules, map[string]choice.Situation)
 	Unheard() []string
+	// HasRoster reports whether the cluster knows which hosts to expect.
+	HasRoster() bool
 	// Accepts reports whether a member's gossip port accepts a connection. It has a time limit of its own.
 	Accepts(ctx context.Context, node string) bool
 	Fleet(context.Context, berth.QueryOptions) (berth.Fleet, berth.QueryMeta, error)
@@ -166,7 +168,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	m.firstSeen = Date(m.result.Problems, m.firstSeen, facts.Now)
 	m.result.Problems = m.Dismissed().Filter(m.result.Problems)
 	if leads {
-		m.result.addReaped(context.WithoutCancel(ctx), m.cluster, facts.Members)
+		m.result.addReaped(context.WithoutCancel(ctx), m.cluster)
 	}
 	Sort(m.result.Problems)
 	return m.result, nil

@@ -16,12 +16,14 @@ import (
 type countedCluster struct {
 	fleet   berth.Fleet
 	reads   int
+	roster  bool
 	history []*berth.HistoryEntry
 }
 
 func (*countedCluster) Leader() string                       { return "10.0.0.1:8300" }
 func (*countedCluster) Accepts(context.Context, string) bool { return true }
 
+func (c *countedCluster) HasRoster() bool { return c.roster }
 func (*countedCluster) Unheard() []string { return nil }
 
 func (*countedCluster) Choices(context.Context) (_ choice.Rules, _ map[string]choice.Situation) {

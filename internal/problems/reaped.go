@@ -7,16 +7,18 @@ import (
 	"time"
 
 	"berth"
-	"berth/store/member"
 )
+
+// ReapedText is the reason that the history gives for the end of a reaped host's instances.
+const ReapedText = "its failed host was reaped"
 
 // reapedKept ends the alarm in a cluster without a roster, where nothing tells whether a reaped host is still expected.
 const reapedKept = 24 * time.Hour
 
 // addReaped finds the services that left the catalog only because their dead host was reaped, while that host is missed.
 // Its problem names them, but stays a warning that can be dismissed. Every server has the history, so an election ends nothing.
-func (r *Result) addReaped(ctx context.Context, cluster Cluster, members []berth.Member) {
-	hasRoster := slices.ContainsFunc(members, member.EnforcesCertificates)
+func (r *Result) addReaped(ctx context.Context, cluster Cluster) {
+	hasRoster := cluster.HasRoster()
 	if hasRoster && !HasKind(r.Problems, KindHostMissing) {
 		return
 	}
@@ -34,7 +36,7 @@ func (r *Result) addReaped(ctx context.Context, cluster Cluster, members []berth
 			continue
 		}
 		decided[strings.ToLower(e.Service)] = true
-		if e.Text != member.ReapedText || returned[strings.ToLower(e.Node)] {
+		if e.Text != ReapedText || returned[strings.ToLower(e.Node)] {
 			continue
 		}
 		i := slices.IndexFunc(r.Problems, func(p Problem) bool { return p.IsAbsence() && strings.EqualFold(p.Node, e.Node) })

@@ -6,7 +6,6 @@ import (
 
 	"berth"
 	"berth/internal/testkit/testutil"
-	"berth/store/member"
 )
 
 func TestReapedServices_AlarmWhileTheHostIsExpected(t *testing.T) {
@@ -24,13 +23,9 @@ func TestReapedServices_AlarmWhileTheHostIsExpected(t *testing.T) {
 		"runs elsewhere":    {now: Result{Services: []Service{{Name: "PAY"}}}},
 		"the host returned": {since: []*berth.HistoryEntry{{Kind: berth.KindRegistered, Node: "x"}}},
 	} {
-		reap := &berth.HistoryEntry{Kind: berth.KindDeregistered, Node: "x", Service: "Pay", Text: member.ReapedText}
+		reap := &berth.HistoryEntry{Kind: berth.KindDeregistered, Node: "x", Service: "Pay", Text: ReapedText}
 		reap.Time = time.Now().Add(-tc.age)
-		server := berth.Member{Status: berth.MemberAlive, Tags: map[string]string{"role": member.RoleServer}}
-		if tc.roster {
-			server.Tags[member.TagCerts] = member.CertsEnforced
-		}
-		tc.now.addReaped(t.Context(), &countedCluster{history: append(tc.since, reap)}, []berth.Member{server})
+		tc.now.addReaped(t.Context(), &countedCluster{history: append(tc.since, reap), roster: tc.roster})
 		if (len(tc.now.Reaped) == 1) != tc.want {
 			t.Errorf("%s: %v", name, tc.now.Reaped)
 		}

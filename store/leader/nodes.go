@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/choice"
+	"berth/internal/problems"
 	"berth/store/member"
 )
 
@@ -46,7 +47,7 @@ func (d *members) reap(ctx context.Context, node string) error {
 	for _, in := range have.Services {
 		if in.ID != berth.ConsulServiceID && !drained[""] && !drained[in.ID] {
 			gone := &berth.Deregistration{Node: node, ServiceID: in.ID}
-			ops = append(ops, berth.CatalogOp{Deregister: gone, Origin: berth.Origin{Text: member.ReapedText}})
+			ops = append(ops, berth.CatalogOp{Deregister: gone, Origin: berth.Origin{Text: problems.ReapedText}})
 		}
 	}
 	d.Log.Info("deregistering a node that gossip has forgotten", "node", node)

@@ -36,6 +36,8 @@ type monitored struct {
 
 func (m monitored) Unheard() []string { return store.LiveOf(m.Store).Unheard() }
 
+func (monitored) HasRoster() bool { return false }
+
 func (m monitored) Accepts(ctx context.Context, node string) bool {
 	return store.LiveOf(m.Store).Accepts(ctx, node)
 }

@@ -31,7 +31,7 @@ type Announcer struct {
 	routesTag atomic.Pointer[string] // value of TagWANRoutes
 	diskTag   atomic.Bool            // problems.TagUnwritable is set
 	behind    atomic.Bool            // member.TagBehind is set
-	strict    atomic.Bool            // member.TagOnlyPassing is set
+	strict    atomic.Bool            // problems.TagOnlyPassing is set
 	forGood   atomic.Bool            // see AnnounceLeave
 }
 
@@ -57,7 +57,7 @@ func (a *Announcer) GossipTags() map[string]string {
 		t[member.TagBehind] = "1"
 	}
 	if a.strict.Load() {
-		t[member.TagOnlyPassing] = "1"
+		t[problems.TagOnlyPassing] = "1"
 	}
 	if !a.cfg.Self.Server {
 		return t
@@ -142,7 +142,7 @@ func (a *Announcer) AnnounceBehind(is bool) {
 	}
 }
 
-// AnnounceOnlyPassing sets member.TagOnlyPassing, or clears it.
+// AnnounceOnlyPassing sets problems.TagOnlyPassing, or clears it.
 func (a *Announcer) AnnounceOnlyPassing(is bool) {
 	if a.strict.Swap(is) != is {
 		a.announceTags(a.directory.LAN)
@@ -161,7 +161,7 @@ func (a *Announcer) announceTags(pools ...*gossip.Pool) {
 		tags := a.GossipTags()
 		if pool == a.directory.WAN {
 			delete(tags, member.TagBehind)
-			delete(tags, member.TagOnlyPassing)
+			delete(tags, problems.TagOnlyPassing)
 		}
 		err := pool.SetTags(tags)
 		a.tagging[i].Unlock()

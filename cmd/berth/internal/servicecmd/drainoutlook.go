@@ -11,8 +11,8 @@ import (
 	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/failover"
+	"berth/internal/problems"
 	"berth/internal/proxied"
-	"berth/store/member"
 )
 
 const (
@@ -129,7 +129,7 @@ func otherRules(e *cli.Env, rules choice.Rules, all []*berth.HealthEntry) (_ cho
 		return rules, ""
 	}
 	members, _ := e.Agent.Agent().Members(e.Ctx, client.MemberQuery{}) // without them, the agent's rules stand for all
-	switch with, without := member.CountOnlyPassing(members); {
+	switch with, without := problems.CountOnlyPassing(members); {
 	case !rules.OnlyPassing && with > 0:
 		hosts = "hosts with only_passing"
 	case rules.OnlyPassing && with > 0 && without > 0: // agents of 0.5.0 never have the tag

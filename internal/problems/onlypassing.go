@@ -1,8 +1,8 @@
-package member
+package problems
 
 import "berth"
 
-// TagOnlyPassing says that the member's DNS omits instances in warning. Releases up to 0.5.0 do not set it.
+// TagOnlyPassing is the gossip tag of an agent whose DNS omits instances in warning. Releases up to 0.5.0 do not set it.
 const TagOnlyPassing = "only_passing"
 
 // CountOnlyPassing returns how many living members have TagOnlyPassing, and how many lack it.
