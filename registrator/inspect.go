@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/problems"
 	"berth/registrator/labels"
 )
 
@@ -105,7 +106,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 		next, err := inspectWithin(ctx, eng, ref)
 		switch {
 		case errors.Is(err, errGone):
-			res.trouble = "network owner " + labels.ShortID(ref) + " is gone"
+			res.trouble = problems.NetworkOwner + labels.ShortID(ref) + " is gone"
 			return res
 		case err != nil:
 			return result{err: fmt.Errorf("network owner %s: %w", labels.ShortID(ref), err)}
@@ -129,9 +130,9 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 func ownerTrouble(c, owner *inspected) string {
 	switch {
 	case !owner.state.up():
-		return "network owner " + owner.Name + " is not running"
+		return problems.NetworkOwner + owner.Name + " is not running"
 	case c.state.up() && owner.state.started.After(c.state.started):
-		return "network owner " + owner.Name + " has restarted, this container has not"
+		return problems.NetworkOwner + owner.Name + " has restarted, this container has not"
 	}
 	return ""
 }

@@ -21,12 +21,16 @@ const (
 	inContainer = "container" // name is its ID
 	inService   = "service"
 	inAddress   = "address"
+	inNetwork   = "network" // name is the container that owns it
 	inProxy     = "proxy"
 	inInstance  = "instance" // name is the target of alias checks, which has no problem of its own
 )
 
 // LostAddress begins the output of a container's check if its host has lost the instance's address. The remedy follows.
 const LostAddress = "this host has lost "
+
+// NetworkOwner begins that output if the container has lost the network of another one. That one's name follows.
+const NetworkOwner = "network owner "
 
 // noFault is the cause of an instance that is drained, starts or stops.
 var noFault = cause{}
@@ -78,6 +82,10 @@ func (c *catalog) causeOf(in *instance, followers []*instance) cause {
 		return noFault
 	case choice.IsContainerState(in.Cause) && strings.HasPrefix(in.Cause.Output, LostAddress):
 		return newCause(inAddress, node, "")
+	case choice.IsContainerState(in.Cause) && strings.HasPrefix(in.Cause.Output, NetworkOwner):
+		owner, _, _ := strings.Cut(strings.TrimPrefix(in.Cause.Output, NetworkOwner), " ")
+		crash = c.findCrash(node, func(x Crash) bool { return x.Container == owner && !x.Running })
+		return cmp.Or(crash, newCause(inNetwork, node, owner))
 	case slices.Contains(followers, in): // aliases of each other
 	case proxied.ChecksProxy(in.Cause):
 		return c.causeOfProxy(in, append(followers, in))
@@ -161,6 +169,9 @@ func (c *catalog) sharedProblems() (list []Problem) {
 			p.Node, p.What = f.node, fmt.Sprintf("Host %s has lost the address of %s", f.node, names)
 			p.Why = "no interface has the address, and no other host answers at it"
 			p.Remedy = "On " + f.node + ": " + excerpt(f.check.Output) + "."
+		case inNetwork:
+			p.Node, p.What = f.node, fmt.Sprintf("The container %s on %s provides no network for %s", excerpt(why.name), f.node, names)
+			p.Remedy = "Start it if it does not run. Then restart the containers that share its network, or recreate them if it was recreated."
 		case inInstance:
 			state := choice.State("missing or not healthy")
 			if target := c.troubled[why]; target != nil {

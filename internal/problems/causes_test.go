@@ -51,6 +51,8 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 		"host-warns only-passing":  "host-check [a.lan b.lan pay]",
 		"remote-alias silent":      "host-silent [a.lan b.lan pay shop]",
 		"remote-alias reaped":      "host-missing [shop]",
+		"no-owner":                 "The container edge on c provides no network for a.lan and 2 more [a.lan b.lan pay]",
+		"no-owner crash":           "crash [a.lan b.lan pay]",
 		"self-alias":               "shop is down: no instance is healthy [shop]",
 		"old-alias":                "shop is down: no instance is healthy [shop]",
 	} {
@@ -82,6 +84,11 @@ func TestEvaluate_FollowersShareTheProblemOfTheirCause(t *testing.T) {
 				"self-alias":   func() { shop(berth.CheckTarget{AliasService: "shop"}) },
 				"web-alias":    func() { shop(alias.Definition); f.check(0, "http", "one", critical, "500") },
 				"old-alias":    func() { shop(berth.CheckTarget{}) },
+				"no-owner": func() {
+					const output = "network owner edge is not running"
+					f.check(2, "docker:one", "one", critical, output)
+					fail(func(id string) string { return "docker:" + id }, berth.Check{Output: output})
+				},
 				"two-ports": func() {
 					n := f.Nodes[2]
 					n.Services = append(n.Services, &berth.ServiceInstance{ID: "two", Name: "pay-admin", Meta: n.Services[0].Meta})

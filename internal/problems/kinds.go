@@ -327,7 +327,7 @@ const (
 		"one of its servers. If they have new addresses, run `berth join -wan ADDRESS` on a server here. " +
 		"Only if you know that all are lost for good, run `berth recover FILE` with a backup on a host there, or else "
 	dockerRemedy = "Repair what the reason names, or look at `systemctl status docker` on that host. " +
-		"Until Docker answers, its containers stay registered as they were."
+		"Until Docker answers, the containers that still run stay registered as they were."
 	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +
 		"`berth drain` takes one out of use on purpose."
 	crashRemedy  = "Start or replace the container, or run `berth doctor -dismiss $id`."
