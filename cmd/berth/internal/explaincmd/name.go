@@ -266,7 +266,11 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	if m.hidden {
 		text += "\n" + textHidden
 	}
-	m.e.Result(newExplanation(nil, nil))
+	result := newExplanation(nil, nil)
+	if result.Crashes = m.crashes(); len(result.Crashes) > 0 {
+		text = fmt.Sprintf("%q is not registered after a crash of %s", m.name, plain.Line(crashText(result.Crashes[0])))
+	}
+	m.e.Result(result)
 	m.e.Nothing(text)
 	return 1
 }
