@@ -277,6 +277,17 @@ func TestVerdict_ADrainConsidersEachHostsOnlyPassing(t *testing.T) {
 	lax.soonSays("drain web1", 0, "1 healthy instance will be left")
 }
 
+func TestVerdict_ADrainNamesWhatOnlyItsInstancesHave(t *testing.T) {
+	engine, address := serveEngine(t)
+	a := startLive(t, "-docker", address, "-docker-ip", "127.0.9.1", "-dns-port", "18600")
+	runContainer(engine, "w1", "81", "SERVICE_NAME=web", "SERVICE_TAGS=blue,LIVE,a=b", "SERVICE_HOSTS=shop.lan,web.lan")
+	runContainer(engine, "w2", "82", "SERVICE_NAME=web", "SERVICE_TAGS=live", "SERVICE_HOSTS=web.lan")
+	a.want("wait", "-count=2", "web")
+	a.run("wait", "-timeout=1ns", "blue.web.service.consul").mustSay(t, 1, "takes no tag")
+	testutil.Equal(t, a.run("drain", "-wait", "w1").stderr, "Note: no healthy instance of web will be left with the name shop.lan, the tag blue\n")
+	testutil.Equal(t, fmt.Sprint(a.addresses("blue.web"), a.addresses("live.web")), "[] [127.0.9.1]")
+}
+
 func TestVerdict_ALeavingHostIsCriticalAndNoDrainToEnd(t *testing.T) {
 	a := startLive(t)
 	a.catalogPut("register", `{"Node": "x", "Address": "127.0.9.1", "Service": {"Service": "web"},

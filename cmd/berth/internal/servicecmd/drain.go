@@ -137,6 +137,9 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 			}
 		}
 		e.Printf("%s: %s", name, text)
+		if lost := namesLost(rules, all, chosen); !none && len(lost) > 0 { // no prompt: a redeploy drains the last of a tag
+			e.Errorf("Note: no healthy instance of %s will be left with %s", plain.Line(name), plain.Some(lost, 10, plain.Line))
+		}
 		ask = ask || none
 	}
 	nameClients(e, seen)

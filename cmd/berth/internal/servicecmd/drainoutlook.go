@@ -2,6 +2,7 @@ package servicecmd
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"berth/internal/failover"
 	"berth/internal/problems"
 	"berth/internal/proxied"
+	"berth/internal/text/servicename"
 )
 
 const (
@@ -121,6 +123,28 @@ func unhealthyOutlook(takesLastHeld bool, unproven string) (text string, none bo
 		return "no host whose proxy has served it is healthy now", false
 	}
 	return "no instance is healthy now", false
+}
+
+// namesLost returns the host names, and the tags that fit into a name, that no healthy instance has besides the chosen ones.
+func namesLost(rules choice.Rules, all, chosen []*berth.HealthEntry) []string {
+	stays := map[string]bool{}
+	for _, x := range all {
+		if rules.Health(x) != choice.Healthy || proxied.Is(x.Service.Meta) {
+			continue
+		}
+		has := func(name string) { stays[name] = stays[name] || !slices.Contains(chosen, x) }
+		for name, service := range x.Service.DNSNames() {
+			if host, complete := strings.CutSuffix(name, "."); complete && service == x.Service.Name {
+				has("the name " + host)
+			}
+		}
+		for _, tag := range x.Service.Tags {
+			if strings.EqualFold(tag, servicename.Label(tag)) {
+				has("the tag " + strings.ToLower(tag))
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(stays)), func(name string) bool { return stays[name] })
 }
 
 // otherRules returns the rules of the hosts that judge an instance in warning differently, and words for those hosts, or "".
