@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/problems"
+	"berth/registrator/labels"
 )
 
 const (
@@ -19,7 +20,8 @@ const (
 	// maxCrashes bounds the crashes of removed containers, which only a successor ends.
 	maxCrashes = 256
 
-	// A container that ends within loopRun, after so many restarts, has crashed even with a clean exit.
+	// A container that ends within loopRun, after so many restarts, has crashed even with a clean exit. So has one whose
+	// runs end so many times in a row while its HEALTHCHECK still keeps it out of DNS as starting.
 	loopRestarts = 3
 	loopRun      = 10 * time.Second
 
@@ -30,6 +32,8 @@ const (
 // Times are by the engine's clock.
 type ending struct {
 	crashedAt int64 // the last run crashed then; 0: it did not, or the next one has started
+
+	unready int // runs in a row that have ended while starting
 
 	die      *event // not judged yet
 	kills    []*event
@@ -82,6 +86,9 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 		if end, ok := s.newEnd(rec, c, now); ok {
 			s.exitCauses.forget(rec.id)
 			rec.ending.crashedAt = 0
+			if rec.ending.unready++; !s.isStarting(rec) {
+				rec.ending.unready = 0
+			}
 			if rec.crashed(c, end) {
 				rec.ending.crashedAt = end.at
 				s.openCrash(rec, c, end, now)
@@ -141,6 +148,13 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	return end, known == nil || end.at > known.Last.UnixNano()
 }
 
+// isStarting reports whether the container's last run has waited for its HEALTHCHECK's first result.
+func (s *state) isStarting(rec *record) bool {
+	life := rec.lifetime()
+	return life != nil && rec.health.Status == healthStarting && s.cfg.HealthStarting == berth.StatusCritical &&
+		!slices.ContainsFunc(life.settings.Instances, func(in labels.Instance) bool { return !in.UseHealth })
+}
+
 func (rec *record) crashed(c *inspected, end runEnd) bool {
 	p, wasRunning := rec.phase.(*running)
 	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil {
@@ -148,7 +162,7 @@ func (rec *record) crashed(c *inspected, end runEnd) bool {
 	}
 	if problems.IsCleanExit(end.code) {
 		ran := c.state.finished.Sub(c.state.started)
-		return c.state.restarting && c.restarts >= loopRestarts && ran < loopRun
+		return c.restarts >= loopRestarts && (c.state.restarting && ran < loopRun || rec.ending.unready >= loopRestarts)
 	}
 	return end.witnessed || end.oom || end.code != exitKilled
 }

@@ -127,6 +127,27 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 	}
 }
 
+func TestCrash_ALoopThatNeverBecomesHealthy(t *testing.T) {
+	for runs, want := range map[string]string{
+		"starting starting starting starting":         "pay [pay] exited with code 0 right after each start x1 running",
+		"starting starting healthy starting starting": "",
+		"healthy healthy healthy healthy":             "",
+	} {
+		bubble(t, nil, nil, func(t *testing.T, h *harness) {
+			id := h.web("pay", "80", func(c *enginetest.Container) { c.Health = "starting" })
+			for status := range strings.FieldsSeq(runs) {
+				h.eng.SetHealth(id, status, "")
+				h.pass(25 * time.Second)
+				h.eng.Die(id, 0, true)
+				h.pass(100 * time.Millisecond)
+				h.eng.Start(id)
+			}
+			h.pass(time.Second)
+			testutil.Equal(t, h.crashes(), want)
+		})
+	}
+}
+
 func TestCrash_OneContainerReplacesOne(t *testing.T) {
 	dir := t.TempDir()
 	withDir := func(c *registrator.Config) { c.DataDir = dir }
