@@ -146,6 +146,7 @@ func (b *builder) listeners() (list []proxylabels.Listener) {
 		l.Address, l.Port, l.Inner = at.IP.String(), at.Port.Number, p.Number
 		if l.MayBeProxy() {
 			l.ServiceID, l.Networks = b.serviceIDOf(p), strings.Join(b.networkNames(), " ")
+			l.Backend = b.behind(at.String())
 			list = append(list, l)
 		}
 	}

@@ -145,7 +145,7 @@ func (g *Gate) warmUp(c Container, proxy Listener, blocked bool, now time.Time) 
 
 // checks returns those of the proxy. undecided keeps the instance critical until a trial has ended.
 func (g *Gate) checks(def *berth.ServiceDefinition, proxy Listener, undecided bool) []*berth.CheckDefinition {
-	port := &berth.CheckDefinition{ID: proxied.PortCheckID(def.ID), Name: "Proxy's port", ServiceID: def.ID}
+	port := &berth.CheckDefinition{ID: proxied.PortCheckID(def.ID), Name: "Proxy's port", ServiceID: def.ID, Backend: proxy.Backend}
 	port.TCP, port.Interval = net.JoinHostPort(def.Address, strconv.Itoa(def.Port)), berth.Duration(intervalProcess)
 	state := &berth.CheckDefinition{ID: proxied.RouteCheckID(def.ID), Name: "Proxy's route", ServiceID: def.ID,
 		Passive: true, Type: berth.CheckDocker, Status: berth.StatusPassing, Output: "not waiting"}

@@ -15,6 +15,7 @@ type Listener struct {
 	Address   string
 	Port      int    // 0: any, because the container is in the host's network
 	Inner     int    // the container's own port
+	Backend   string // see berth.CheckDefinition.Backend
 	ServiceID string // under which the port is registered, if it is
 	Fault     string // why the container is not healthy; "" if it is
 }
