@@ -89,7 +89,7 @@ func critical(defs []berth.ServiceDefinition, output string) []berth.ServiceDefi
 func (r *Registrator) probeLoop(ctx context.Context) error {
 	for backoff.Sleep(ctx, probeEvery) == nil {
 		for id, addr := range r.unverified(time.Now()) {
-			refused := r.refuses(ctx, addr)
+			refused := errors.Is(r.probe(ctx, addr, probeTimeout), syscall.ECONNREFUSED) // a firewall may cause a timeout
 			r.locked(func() {
 				rec := r.state.records[id]
 				if rec == nil || r.state.eng != nil {
@@ -140,14 +140,13 @@ func checkedWithoutEngine(checks []*berth.CheckDefinition) bool {
 	})
 }
 
-// refuses reports whether a connection is refused. A timeout does not count: a firewall may cause it.
-func (r *Registrator) refuses(ctx context.Context, addr string) bool {
-	dctx, cancel := context.WithTimeout(ctx, probeTimeout)
+// probe opens a TCP connection, and closes it.
+func (r *Registrator) probe(ctx context.Context, addr string, timeout time.Duration) error {
+	dctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := r.cfg.Probe(dctx, "tcp", addr)
-	if err != nil {
-		return errors.Is(err, syscall.ECONNREFUSED)
+	if err == nil {
+		_ = conn.Close()
 	}
-	conn.Close()
-	return false
+	return err
 }

@@ -363,6 +363,9 @@ func (s *state) drainTime(l *lifetime) time.Duration {
 
 // down removes what is registered of the container, which still exists.
 func (s *state) down(rec *record) {
+	if l := rec.lifetime(); l != nil && !slices.ContainsFunc(l.settings.Instances, func(in labels.Instance) bool { return in.Literal }) {
+		rec.held = nil // or docker.json would keep every stopped container
+	}
 	rec.enter(down{})
 	rec.retryAt = time.Time{}
 	s.setChain(rec, nil)

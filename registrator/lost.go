@@ -3,6 +3,7 @@ package registrator
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"berth"
 	"berth/internal/backoff"
 	hostsockets "berth/internal/host/sockets"
 	"berth/internal/problems"
@@ -20,52 +22,70 @@ import (
 
 // lostLoop keeps state.lost up to date. The engine shows a binding as before when the host has lost its address.
 func (r *Registrator) lostLoop(ctx context.Context) error {
-	s := &r.state
 	for backoff.SleepOr(ctx, addressPoll, r.newSocket) == nil {
-		var sockets map[labels.Socket]bool
-		r.locked(func() { sockets = s.registeredSockets() })
-		if len(sockets) == 0 {
-			continue
-		}
-		own := hostsockets.HostAddrs()
-		host := lostaddr.Host{Addrs: own, Current: func() string { return r.cfg.currentAddress(own) }, Dial: r.cfg.Probe}
-		lost := host.Examine(ctx, sockets)
-		r.locked(func() {
-			if ctx.Err() == nil && !maps.Equal(lost, s.lost) {
-				s.setLost(lost)
-			}
-		})
+		r.findLost(ctx, sync.OnceValue(hostsockets.HostAddrs))
 		_ = backoff.Sleep(ctx, time.Second) // many new containers share the next round
 	}
 	return nil
 }
 
-func (s *state) setLost(lost map[labels.Socket]string) {
-	s.lost = lost
-	for _, rec := range s.records {
-		if rec.running() {
-			s.settle(rec, time.Now())
+// findLost examines the sockets of all running containers. own returns the host's addresses.
+func (r *Registrator) findLost(ctx context.Context, own func() []netip.Addr) {
+	sockets := map[labels.Socket]bool{}
+	r.locked(func() {
+		for _, rec := range r.state.records {
+			r.state.addSockets(sockets, rec, own)
 		}
+	})
+	current := sync.OnceValue(func() string { return r.cfg.currentAddress(own()) })
+	dial := func(addr string) error { return r.probe(ctx, addr, lostaddr.DialTimeout) }
+	lost := lostaddr.Examine(sockets, dial, current)
+	if ctx.Err() == nil && len(lost) > 0 {
+		r.locked(func() { r.state.setLost(lost) })
 	}
-	s.dirty.added.fire()
 }
 
-// registeredSockets returns the argument of lostaddr.Host.Examine, and adds to record.held.
-func (s *state) registeredSockets() map[labels.Socket]bool {
-	sockets, own := map[labels.Socket]bool{}, sync.OnceValue(hostsockets.HostAddrs)
+// setLost settles the containers that have a first or another result.
+func (s *state) setLost(lost map[labels.Socket]string) {
+	before := s.lost
+	s.lost = lost
+	changed := func(in labels.Instance) bool {
+		output, examined := before[in.At]
+		return !examined || output != lost[in.At] || before[in.Second] != lost[in.Second]
+	}
 	for _, rec := range s.records {
-		if p, ok := rec.phase.(*running); ok {
-			for _, in := range p.settings.Instances {
-				if in.Literal && !slices.Contains(rec.held, in.At.IP) && slices.Contains(own(), in.At.IP) {
-					rec.held = append(rec.held, in.At.IP)
-					s.save.fire()
-				}
-				wasHere := slices.Contains(rec.held, in.At.IP) || rec.lastLost(&in) != "" || in.Bound && s.sharesHost(p)
-				sockets[in.At] = sockets[in.At] || wasHere
-			}
+		if rec.running() && slices.ContainsFunc(rec.lifetime().settings.Instances, changed) {
+			s.settle(rec, time.Now())
+			s.dirty.added.fire()
 		}
 	}
-	return sockets
+}
+
+// addSockets notes for each socket of rec whether its address has left the host, and updates state.held and record.held.
+func (s *state) addSockets(left map[labels.Socket]bool, rec *record, own func() []netip.Addr) {
+	p, ok := rec.phase.(*running)
+	if !ok || len(own()) == 0 { // a sandbox hides even the loopback address
+		return
+	}
+	var held []netip.Addr
+	for _, in := range p.settings.Instances {
+		for _, at := range []labels.Socket{in.At, in.Second} {
+			here := at.IP.IsLoopback() || slices.Contains(own(), at.IP)
+			bound := at.IP.IsValid() && slices.Contains(in.Bindings, at)
+			if here || bound && s.sharesHost(p) {
+				s.held[at.IP] = true
+			}
+			had := s.held[at.IP] || in.Literal && slices.Contains(rec.held, at.IP)
+			if had && !slices.Contains(held, at.IP) {
+				held = append(held, at.IP)
+			}
+			left[at] = left[at] || had && !here
+		}
+	}
+	if !slices.Equal(held, rec.held) {
+		rec.held = held
+		s.save.fire()
+	}
 }
 
 // sharesHost reports whether this process is known to see the interfaces on which the container's ports are published.
@@ -83,11 +103,6 @@ func (s *state) lostOutput(rec *record, in *labels.Instance) string {
 		return output
 	}
 	s.newSocket.fire()
-	return rec.lastLost(in)
-}
-
-// lastLost returns the output with which the instance was last registered, if that says that its address is lost.
-func (rec *record) lastLost(in *labels.Instance) string {
 	for _, def := range rec.defs {
 		for _, c := range def.Checks {
 			if def.ID == in.Definition.ID && strings.HasPrefix(c.Output, problems.LostAddress+in.At.IP.String()+" ") {
@@ -96,6 +111,17 @@ func (rec *record) lastLost(in *labels.Instance) string {
 		}
 	}
 	return ""
+}
+
+// withoutLost takes a lost second address out of the instance, which still serves at its first one.
+func (s *state) withoutLost(rec *record, in labels.Instance) *labels.Instance {
+	if why := s.lost[in.Second]; why != "" {
+		s.logOnce(rec, why, slog.LevelWarn, "the second address of an instance is not registered", "why", why)
+		tagged := maps.Clone(in.Definition.TaggedAddresses)
+		maps.DeleteFunc(tagged, func(_ string, a berth.ServiceAddress) bool { return a.Address == in.Second.IP.String() })
+		in.Definition.TaggedAddresses = tagged
+	}
+	return &in
 }
 
 // lostAtStart introduces the error of a start that has failed for a lost address, as after a reboot, or returns "".

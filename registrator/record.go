@@ -23,7 +23,7 @@ type record struct {
 	taken    map[string]string // service IDs that another container has, with its name
 	chain    []string          // IDs of the owners of its network
 
-	held []netip.Addr // the addresses in its labels that this host has had
+	held []netip.Addr // its part of state.held, for docker.json; only a label's address counts after a reboot
 
 	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
 	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped
@@ -175,7 +175,7 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 		}
 		out := make([]berth.ServiceDefinition, 0, len(p.settings.Instances))
 		for i := range p.settings.Instances {
-			in := &p.settings.Instances[i]
+			in := s.withoutLost(rec, p.settings.Instances[i])
 			out = append(out, s.defineInstance(in, cmp.Or(p.critical(), s.lostOutput(rec, in)), rec.health))
 		}
 		return append(out, s.defineProxied(rec, p.settings.Proxied, p.critical(), now)...)

@@ -34,7 +34,8 @@ type state struct {
 
 	nodeAddr, nodeAddr6 netip.Addr // of this host; invalid: none
 
-	lost map[labels.Socket]string // the last result of lostaddr.Host.Examine
+	lost map[labels.Socket]string // the last result of findLost
+	held map[netip.Addr]bool      // the registered addresses that this host has had
 
 	engineState
 	inspectQueue
@@ -77,6 +78,7 @@ func newState(sh *shared) state {
 	return state{
 		shared: sh, records: map[string]*record{}, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{}, warned: map[string]bool{},
 		crashes:      map[string]*problems.Crash{},
+		held:         map[netip.Addr]bool{},
 		inspectQueue: inspectQueue{queued: map[string]bool{}, repeat: map[string]bool{}, inflight: map[string]uint64{}},
 		listState:    listState{keys: map[string]string{}, lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}},
 	}

@@ -75,6 +75,9 @@ func (s *state) restore(f *owned) {
 		rec := s.record(id)
 		rec.name, rec.defs, rec.health, rec.phase = c.Name, c.Services, c.Health, p
 		rec.gates, rec.held = c.gates(), c.Held
+		for _, ip := range c.Held {
+			s.held[ip] = s.held[ip] || len(c.Services) > 0 // a stopped container's may be from an earlier boot
+		}
 	}
 	s.findEnded()
 }

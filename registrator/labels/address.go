@@ -13,10 +13,10 @@ import (
 // target is where a port is reached.
 type target struct {
 	at       Socket
-	tagged   map[string]berth.ServiceAddress // one for each family, when there are two
-	suffix   string                          // to the ID, when a port has several targets
-	endpoint Socket                          // of the container itself, for its checks; zero: not known
-	avoid    netip.Addr                      // registered address that checks cannot reach
+	second   Socket     // in the other address family; its IP is invalid if there is none
+	suffix   string     // to the ID, when a port has several targets
+	endpoint Socket     // of the container itself, for its checks; zero: not known
+	avoid    netip.Addr // registered address that checks cannot reach
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
@@ -37,7 +37,7 @@ func (l *locator) targets(p Port) ([]target, string, string) {
 			}
 		}
 		for i := range ts {
-			ts[i].at.IP, ts[i].tagged = ip, nil
+			ts[i].at.IP, ts[i].second = ip, Socket{}
 			if port > 0 {
 				ts[i].at.Port.Number = port
 			}
@@ -91,10 +91,7 @@ func (l *locator) portKey(p Port, ts []target) {
 		return
 	}
 	for i := range ts {
-		ts[i].at.Port.Number = n
-		for k, a := range ts[i].tagged {
-			ts[i].tagged[k] = berth.ServiceAddress{Address: a.Address, Port: n}
-		}
+		ts[i].at.Port.Number, ts[i].second.Port.Number = n, n
 	}
 }
 
@@ -142,7 +139,7 @@ func (l *locator) containerHosts(p Port, ts []target) ([]target, string, string)
 		return nil, reason, detail
 	}
 	for i := range ts {
-		ts[i].at.IP, ts[i].tagged = own[0].at.IP, nil
+		ts[i].at.IP, ts[i].second = own[0].at.IP, Socket{}
 	}
 	return ts, "", ""
 }
@@ -342,21 +339,19 @@ func (l *locator) chooseFamily(family string, v4, v6 Socket) (t target, ok bool)
 	if !first.IP.IsValid() {
 		first, second = second, Socket{}
 	}
-	if !first.IP.IsValid() {
-		return target{}, false
+	return target{at: first, second: second}, first.IP.IsValid()
+}
+
+// tagged returns an address for each family, if there are two.
+func (t target) tagged() map[string]berth.ServiceAddress {
+	if !t.second.IP.IsValid() {
+		return nil
 	}
-	t = target{at: first}
-	if second.IP.IsValid() {
-		t.tagged = map[string]berth.ServiceAddress{}
-		for _, x := range []Socket{first, second} {
-			key := "lan_ipv4"
-			if x.IP.Is6() {
-				key = "lan_ipv6"
-			}
-			t.tagged[key] = berth.ServiceAddress{Address: x.IP.String(), Port: x.Port.Number}
-		}
+	v4, v6 := firstPerFamily([]Socket{t.at, t.second})
+	return map[string]berth.ServiceAddress{
+		"lan_ipv4": {Address: v4.IP.String(), Port: v4.Port.Number},
+		"lan_ipv6": {Address: v6.IP.String(), Port: v6.Port.Number},
 	}
-	return t, true
 }
 
 // allowed is s, or the zero value when no service can be at s. The option loopback decides about loopback addresses.

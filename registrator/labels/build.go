@@ -235,11 +235,10 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	if problem != "" {
 		return reasonBadID, problem
 	}
-	s := Instance{port: a.port, Endpoint: a.target.endpoint, At: a.target.at}
+	s := Instance{port: a.port, Endpoint: a.target.endpoint, At: a.target.at, Second: a.target.second, Bindings: b.bindings(a.port)}
 	s.Literal = ParseAddr(b.keys.firstOf(a.port, "ip", "address")) == s.At.IP
-	s.Bound = slices.Contains(b.bindings(a.port), s.At)
 	def := &s.Definition
-	*def = berth.ServiceDefinition{ID: id, Name: name.dns, Address: a.target.at.IP.String(), Port: a.target.at.Port.Number, TaggedAddresses: a.target.tagged}
+	*def = berth.ServiceDefinition{ID: id, Name: name.dns, Address: a.target.at.IP.String(), Port: a.target.at.Port.Number, TaggedAddresses: a.target.tagged()}
 	ways, told := b.ways(a)
 	if len(ways) > 0 {
 		maps.Copy(ways, def.TaggedAddresses)

@@ -72,8 +72,9 @@ type Instance struct {
 	Heartbeat  *berth.CheckDefinition // TTL check that passes while the container runs
 	Endpoint   Socket                 // of the container itself, where checks go; zero: nowhere
 	At         Socket                 // where it is registered
-	Bound      bool                   // the port is published on the very address of At, and not on a wildcard
 	Literal    bool                   // a label spells that address out
+	Second     Socket                 // where it is registered in the other address family, if the IP is valid
+	Bindings   []Socket               // where its port is published
 	port       Port
 }
 
