@@ -50,7 +50,7 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 
 	// The reboot takes the second address away.
 	h.Sh(run("second", "-p "+next+":8085:8080") + run("third", "-p 8086:8080 -l SERVICE_IP="+next))
-	h.Await("grep 'Held...." + next + "' /var/lib/berth/docker.json")
+	h.Await(`sed -E 's/"[0-9a-f]{64}":/\n/g' /var/lib/berth/docker.json | grep '"third".*Held....` + next + "'")
 	h.Reboot()
 	h.Await("berth doctor | grep 'lost " + next + " and has " + h.IP + ": correct PRIVATE_IP'") // Docker could not start it
 	h.Sh(bindAny + "; docker start second floating")
@@ -100,4 +100,41 @@ func TestFalseHealth_Unit(t *testing.T) {
 	h.Sh(typo + "sed '/RESTART_PAUSES/d; s/^RestartSec=.*/RestartSec=0/' /lib/systemd/system/berth.service >/etc/systemd/system/berth.service")
 	h.Reboot()
 	h.Sh(outsideOK)
+}
+
+// TestFalseHealth_ProxyBehindDockerProxy has a proxy that runs, and listens only for a while.
+func TestFalseHealth_ProxyBehindDockerProxy(t *testing.T) {
+	h := lab.New(t).Cluster(1, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0")[0]
+	h.Sh(`ip address add fd00:93::1/128 dev lo; berth domain add -proxy-labels -proof=false example.com
+		docker run -d -v /usr:/usr:ro --name proxy -l SERVICE_IGNORE=true -p [fd00:93::1]:443:443 glibc sleep 1000
+		docker run -d -l caddy=wiki.example.com --entrypoint /webapp webapp 8080`)
+	const refused = "berth instances wiki.example.com -format=json | grep 'refused by the container'"
+	h.Await(refused)
+	h.Sh(`docker exec -d proxy python3 -c 'import socket, time; s = socket.create_server(("", 443)); time.sleep(1000)'`)
+	h.Await(hasStatus("passing", "wiki.example.com"))
+	h.Sh("kill $(docker top proxy | awk '/python3/ {print $2}')")
+	h.Await(refused)
+}
+
+// TestFalseHealth_OtherAddresses takes away the address of a proxy, and the second one of a dual-stack instance.
+func TestFalseHealth_OtherAddresses(t *testing.T) {
+	l := lab.New(t)
+	h, front := l.Cluster(1, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0")[0], l.Address(101)
+	addresses := func(verb string) {
+		h.Sh(fmt.Sprintf("ip address %s %s/24 dev eth0; ip address %[1]s fd00:93::1/128 dev lo", verb, front))
+	}
+	addresses("add")
+	h.Sh("ip route add unreachable fd00:93::/64; berth domain add -proxy-labels -proof=false example.com")
+	for _, flags := range []string{"-l SERVICE_IGNORE=true -p " + front + ":443:8080", "-l caddy=wiki.example.com",
+		"-l SERVICE_NAME=dual -l SERVICE_ADDRESS_FAMILY=dual -p " + h.IP + ":8080:8080 -p [fd00:93::1]:8080:8080"} {
+		h.Sh("docker run -d " + flags + " --entrypoint /webapp webapp 8080")
+	}
+	const resolvesTo = "getent hosts dual.service.consul. | grep -F " // it prefers IPv6
+	whole := hasStatus("passing", "wiki.example.com") + resolvesTo + "fd00:93::1"
+	h.Await(whole)
+	addresses("del")
+	h.Await(hasStatus("critical", "wiki.example.com"))
+	h.Await(resolvesTo + h.IP)
+	addresses("add")
+	h.Await(whole)
 }
