@@ -26,17 +26,21 @@ const DialTimeout = 4 * time.Second
 // value in sockets says that the address has left this host. current names the address to use instead.
 func Examine(sockets map[labels.Socket]bool, dial func(addr string) error, current func() string) map[labels.Socket]string {
 	outputs := map[labels.Socket]string{}
+	var absent []labels.Socket
+	for at, left := range sockets {
+		if outputs[at] = ""; left {
+			absent = append(absent, at)
+		}
+	}
 	var mu sync.Mutex
 	var dials sync.WaitGroup
-	for at, left := range sockets {
+	for _, at := range absent {
 		dials.Go(func() {
-			output := ""
-			if left && unserved(at.Port, dial(at.String())) {
-				output = Output(at.IP, current())
+			if unserved(at.Port, dial(at.String())) {
+				mu.Lock()
+				defer mu.Unlock()
+				outputs[at] = Output(at.IP, current())
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			outputs[at] = output
 		})
 	}
 	dials.Wait()
