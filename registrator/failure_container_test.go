@@ -188,6 +188,27 @@ func TestFailure_MovedBetweenNetworks(t *testing.T) {
 	})
 }
 
+func TestFailure_InNoNetwork(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		run := func(name, mode, ip string) string {
+			id := h.eng.Run(enginetest.Container{Name: name, NetworkMode: mode, Exposed: []string{"80/tcp"},
+				Labels: map[string]string{"SERVICE_NAME": name, "SERVICE_IP": ip}})
+			h.eng.Disconnect(id, mode)
+			return id
+		}
+		id := run("cut", "bridge", "192.0.2.9")
+		run("external", "none", "192.0.2.9")
+		run("plain", "bridge", "")
+		h.pass(time.Second)
+		const why = "the container is in no network: run `docker network connect`"
+		h.want("disconnected", sid("cut")+" critical/"+why, sid("external"))
+		testutil.Equal(t, h.explain("plain").Ports[0].Detail, why)
+		h.eng.Connect(id, "back", enginetest.Network{ID: "b", IP: "10.2.0.2"})
+		h.pass(time.Second)
+		h.want("connected", sid("cut"), sid("external"))
+	})
+}
+
 func TestFailure_NetworkOwnerRestarts(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {
 		owner := h.web("vpn", "1000")

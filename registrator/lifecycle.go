@@ -237,7 +237,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		life.network = res.owner
 	}
 	if life.trouble == "" {
-		life.usable = life.network
+		life.usable, life.trouble = life.network, life.network.Disconnected(s.info.dockerMajor())
 	} else if last != nil {
 		life.usable = last.usable
 	}

@@ -66,6 +66,20 @@ func (n *Networking) kind() string {
 	return "network"
 }
 
+// Disconnected says that the container has left its last network, and so has no ports, or returns "". docker is Host.Docker,
+// because other engines do not list every network.
+func (n *Networking) Disconnected(docker int) string {
+	if docker == 0 || n.kind() != "network" || len(n.Networks) > 0 {
+		return ""
+	}
+	for _, bound := range n.Ports {
+		if len(bound) > 0 {
+			return ""
+		}
+	}
+	return "the container is in no network: run `docker network connect`"
+}
+
 // Host is what the instances of containers take from the host on which they run.
 type Host struct {
 	Node       string     // name of the node, first part of service IDs

@@ -28,6 +28,19 @@ func TestCauses(t *testing.T) {
 	a.Sh("docker start proxy")
 	server.Await("berth doctor")
 
+	t.Log("a container in no network")
+	a.Sh("docker network disconnect bridge app-a")
+	onlyProblem("the container is in no network")
+	a.Sh("docker network connect bridge app-a; berth wait app-a")
+
+	t.Log("the owner of a network")
+	a.Sh(`docker run -d --name vpn -p 9091-9092:9091-9092 -l SERVICE_IGNORE=true berth-webapp 8080
+		for n in 1 2; do docker run -d --name s$n --network container:vpn -l SERVICE_909${n}_NAME=s$n berth-webapp 909$n; done
+		berth wait s1 s2; docker stop vpn`)
+	onlyProblem("The container vpn on " + a.Name + " provides no network for s1 and 1 more")
+	a.Sh("docker start vpn; docker restart s1 s2")
+	server.Await("berth doctor")
+
 	t.Log("a container that keeps crashing")
 	a.Sh("docker run -d --name job --restart always -p 8081:8080 -l SERVICE_NAME=jobs berth-webapp -no-such-flag")
 	server.Await("berth explain jobs >said; cat said; grep '^Crashed.*exited with code 2' said")
