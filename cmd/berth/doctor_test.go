@@ -117,8 +117,8 @@ func TestLive_Doctor_CrashIsShownEverywhere(t *testing.T) {
 	a.awaitOutput("exited with code 1", "history", "pay")
 	a.awaitInstances("pay")
 	a.run("explain", "pay").mustSay(t, 0, "pay-1 on n1: it exited with code 1")
-	a.run("explain", "PAY").mustSay(t, 1, "pay-1 on n1: it exited with code 1")
-	a.run("wait", "-timeout=1ns", "pay.service.consul").mustSay(t, 1, "pay-1 on n1: it exited with code 1")
+	a.run("explain", "PAY").mustSay(t, 1, "pay-1 crashed on n1: it exited with code 1")
+	a.run("wait", "-timeout=1ns", "pay.service.consul").mustSay(t, 1, "pay-1 crashed on n1: it exited with code 1")
 	metrics := a.get("/v1/agent/metrics?format=prometheus")
 	if !strings.Contains(metrics, `berth_service_down{datacenter="dc1",service="pay"} 1`) {
 		t.Errorf("the metrics do not show the outage:\n%s", metrics)

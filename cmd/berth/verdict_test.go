@@ -280,11 +280,11 @@ func TestVerdict_ADrainConsidersEachHostsOnlyPassing(t *testing.T) {
 func TestVerdict_ADrainNamesWhatOnlyItsInstancesHave(t *testing.T) {
 	engine, address := serveEngine(t)
 	a := startLive(t, "-docker", address, "-docker-ip", "127.0.9.1", "-dns-port", "18600")
-	runContainer(engine, "w1", "81", "SERVICE_NAME=web", "SERVICE_TAGS=blue,LIVE,a=b", "SERVICE_HOSTS=shop.lan,web.lan")
+	runContainer(engine, "w1", "81", "SERVICE_NAME=web", "SERVICE_TAGS=blue,LIVE,a=b,v1.2_x", "SERVICE_HOSTS=shop.lan,web.lan")
 	runContainer(engine, "w2", "82", "SERVICE_NAME=web", "SERVICE_TAGS=live", "SERVICE_HOSTS=web.lan")
 	a.want("wait", "-count=2", "web")
 	a.run("wait", "-timeout=1ns", "blue.web.service.consul").mustSay(t, 1, "takes no tag")
-	testutil.Equal(t, a.run("drain", "-wait", "w1").stderr, "Note: no healthy instance of web will be left with the name shop.lan, the tag blue\n")
+	testutil.Equal(t, a.run("drain", "-wait", "w1").stderr, "Note: no healthy instance of web will be left with the name shop.lan, the tag blue, the tag v1.2_x\n")
 	testutil.Equal(t, fmt.Sprint(a.addresses("blue.web"), a.addresses("live.web")), "[] [127.0.9.1]")
 }
 
@@ -358,4 +358,15 @@ func TestInstances_MarkTheFailedHostsOfAnOlderAgent(t *testing.T) {
 	list, err := client.Decode[[]struct{ Node, Status string }]([]byte(said.stdout))
 	testutil.NoError(t, err)
 	testutil.Equal(t, fmt.Sprint(list), "[{b critical} {c passing}]")
+}
+
+func TestExplain_NamesTheMissingHostOfAService(t *testing.T) {
+	agent := newFakeAgent(t, map[string]string{
+		"GET /v1/agent/self": `{"Config": {"NodeName": "a"}}`, "GET /v1/health/service/pay": "[]", "GET /v1/catalog/services": "{}",
+		"GET /v1/health/problems": `[{"Kind": "host-missing", "What": "Host b is missing", "Down": ["pay"]}]`,
+	})
+	for _, command := range []string{"explain", "wait -timeout=1ns"} {
+		args := append(strings.Fields(command), "-http-addr", agent.URL, "pay.service.consul")
+		berthCommand(t, nil, "", args...).mustSay(t, 1, "Host b is missing")
+	}
 }

@@ -13,9 +13,9 @@ import (
 	"berth/internal/text/plain"
 )
 
-// crashes returns the first few open crashes of the name's containers and services. Between two crashes a container looks
-// as if it were starting, or even healthy. After the last one, nothing else may know its services.
-func (m *nameMatch) crashes() []problems.Problem {
+// causes returns the first few open problems of these kinds that concern the name. The catalog does not show them: between two
+// crashes a container looks as if it were starting, and after the last one, or a host's reaping, its services are gone.
+func (m *nameMatch) causes(kinds ...problems.Kind) []problems.Problem {
 	ctx, cancel := context.WithTimeout(m.e.Ctx, time.Second)
 	defer cancel()
 	agent := m.e.Agent.In(m.datacenter)
@@ -24,8 +24,9 @@ func (m *nameMatch) crashes() []problems.Problem {
 	all = slices.DeleteFunc(all, func(p problems.Problem) bool {
 		its := func(r located) bool { return r.Name == p.Container && cmp.Or(r.node, m.node) == p.Node }
 		meant := func(name string) bool { return strings.EqualFold(name, m.name) || slices.Contains(m.explained, name) }
-		related := meant(p.Service) || slices.ContainsFunc(p.Down, meant) || slices.ContainsFunc(m.containers, its)
-		return p.Kind != problems.KindCrash || !related
+		related := meant(p.Service) || p.Container == m.name && !m.serviceOnly ||
+			slices.ContainsFunc(p.Down, meant) || slices.ContainsFunc(m.containers, its)
+		return !slices.Contains(kinds, p.Kind) || !related
 	})
 	return all[:min(len(all), few)]
 }
@@ -33,10 +34,13 @@ func (m *nameMatch) crashes() []problems.Problem {
 func printCrashes(e *cli.Env, section func(), crashes []problems.Problem) {
 	for _, p := range crashes {
 		section()
-		field(e, "Crashed", crashText(p))
+		field(e, "Crashed", fmt.Sprintf("%s on %s: %s. See `docker logs %s` there.", p.Container, p.Node, p.Why, plain.Operand(p.Container)))
 	}
 }
 
-func crashText(p problems.Problem) string {
-	return fmt.Sprintf("%s on %s: %s. See `docker logs %s` there.", p.Container, p.Node, p.Why, plain.Operand(p.Container))
+// whyAbsent returns a line for each problem that may keep the name out of the catalog.
+func (m *nameMatch) whyAbsent() []string {
+	return plain.Each(m.causes(problems.KindCrash, problems.KindHostMissing), func(p problems.Problem) string {
+		return plain.Line(p.What + ": " + p.Why + ". `berth doctor` has the remedy.")
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
+	"berth/internal/problems"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
@@ -98,7 +99,7 @@ func (m *nameMatch) print(arg string, containersErr error) {
 			e.Errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
 		}
 	}
-	section, crashes := sections(e), m.crashes()
+	section, crashes := sections(e), m.causes(problems.KindCrash)
 	if e.Brief() {
 		printCrashes(e, section, crashes)
 	}
@@ -266,11 +267,10 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	if m.hidden {
 		text += "\n" + textHidden
 	}
-	result := newExplanation(nil, nil)
-	if result.Crashes = m.crashes(); len(result.Crashes) > 0 {
-		text = fmt.Sprintf("%q is not registered after a crash of %s", m.name, plain.Line(crashText(result.Crashes[0])))
+	if causes := m.whyAbsent(); len(causes) > 0 {
+		text = fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n"))
 	}
-	m.e.Result(result)
+	m.e.Result(newExplanation(nil, nil))
 	m.e.Nothing(text)
 	return 1
 }

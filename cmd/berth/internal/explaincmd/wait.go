@@ -237,6 +237,9 @@ func (c *waitCommand) whyNot(e *cli.Env, seen sighting, err error) (lines []stri
 			}
 		}
 	}
+	if m := (nameMatch{catalogLook: newCatalogLook(e, &c.subject)}); !c.denied && m.readAgent() == nil { // for the name's datacenter
+		said = append(said, m.whyAbsent()...)
+	}
 	if c.denied {
 		said = append(said, "ACLs hide the checks: a token that may read the agent, nodes and "+
 			"services (-token, BERTH_HTTP_TOKEN) shows why")

@@ -437,10 +437,6 @@ func (c *waitCommand) unregistered(e *cli.Env) (lines []string) {
 		}
 		lines = append(lines, r.place()+": "+why)
 	}
-	m := nameMatch{catalogLook: newCatalogLook(e, &c.subject)}
-	if m.readAgent() == nil { // for the name's datacenter
-		lines = append(lines, plain.Each(m.crashes(), crashText)...)
-	}
 	if len(lines) == 0 && c.serviceOnly && strings.Contains(c.name, ".") {
 		return []string{"no service has this name, and the command takes no tag: name the service or a container"}
 	}

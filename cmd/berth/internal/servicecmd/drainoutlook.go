@@ -3,6 +3,7 @@ package servicecmd
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,7 +15,6 @@ import (
 	"berth/internal/failover"
 	"berth/internal/problems"
 	"berth/internal/proxied"
-	"berth/internal/text/servicename"
 )
 
 const (
@@ -125,6 +125,8 @@ func unhealthyOutlook(takesLastHeld bool, unproven string) (text string, none bo
 	return "no instance is healthy now", false
 }
 
+var tagInName = regexp.MustCompile(`^[\w.-]+$`)
+
 // namesLost returns the host names, and the tags that fit into a name, that no healthy instance has besides the chosen ones.
 func namesLost(rules choice.Rules, all, chosen []*berth.HealthEntry) []string {
 	stays := map[string]bool{}
@@ -139,7 +141,7 @@ func namesLost(rules choice.Rules, all, chosen []*berth.HealthEntry) []string {
 			}
 		}
 		for _, tag := range x.Service.Tags {
-			if strings.EqualFold(tag, servicename.Label(tag)) {
+			if tagInName.MatchString(tag) {
 				has("the tag " + strings.ToLower(tag))
 			}
 		}
