@@ -33,7 +33,8 @@ const (
 type ending struct {
 	crashedAt int64 // the last run crashed then; 0: it did not, or the next one has started
 
-	unready int // runs in a row that have ended while starting
+	starting bool // the last result of isStarting
+	unready  int  // runs in a row that have ended while starting
 
 	die      *event // not judged yet
 	kills    []*event
@@ -86,7 +87,7 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 		if end, ok := s.newEnd(rec, c, now); ok {
 			s.exitCauses.forget(rec.id)
 			rec.ending.crashedAt = 0
-			if rec.ending.unready++; !s.isStarting(rec) {
+			if rec.ending.unready++; !rec.ending.starting {
 				rec.ending.unready = 0
 			}
 			if rec.crashed(c, end) {
@@ -148,11 +149,11 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	return end, known == nil || end.at > known.Last.UnixNano()
 }
 
-// isStarting reports whether the container's last run has waited for its HEALTHCHECK's first result.
-func (s *state) isStarting(rec *record) bool {
-	life := rec.lifetime()
-	return life != nil && rec.health.Status == healthStarting && s.cfg.HealthStarting == berth.StatusCritical &&
-		!slices.ContainsFunc(life.settings.Instances, func(in labels.Instance) bool { return !in.UseHealth })
+// isStarting reports whether names that the container's labels ask for wait for its HEALTHCHECK's first result.
+func (s *state) isStarting(rec *record, settings *labels.Result) bool {
+	ignores := slices.ContainsFunc(settings.Instances, func(in labels.Instance) bool { return !in.UseHealth })
+	labelled := len(settings.Named)+len(settings.Proxied) > 0
+	return labelled && !ignores && rec.health.Status == healthStarting && s.cfg.HealthStarting == berth.StatusCritical
 }
 
 func (rec *record) crashed(c *inspected, end runEnd) bool {

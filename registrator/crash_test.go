@@ -106,9 +106,9 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 				h.pass(time.Second)
 			}
 		}, "pay [pay] exited with code 1 x2 running"},
-		"restart loop with exit 0":   {loop(0), "pay [pay] exited with code 0 right after each start x1"},
-		"restart loop with exit 130": {loop(130), "pay [pay] exited with code 130 right after each start x1"},
-		"restart loop with exit 143": {loop(143), "pay [pay] exited with code 143 right after each start x1"},
+		"restart loop with exit 0":   {loop(0), "pay [pay] exited with code 0 right after each start, or before it was healthy x1"},
+		"restart loop with exit 130": {loop(130), "pay [pay] exited with code 130 right after each start, or before it was healthy x1"},
+		"restart loop with exit 143": {loop(143), "pay [pay] exited with code 143 right after each start, or before it was healthy x1"},
 		"restart policy, then it stays up": {func(h *harness, id string) {
 			die(h, id, 1, true)
 			h.eng.Start(id)
@@ -129,18 +129,24 @@ func TestCrash_OpensAndCloses(t *testing.T) {
 
 func TestCrash_ALoopThatNeverBecomesHealthy(t *testing.T) {
 	for runs, want := range map[string]string{
-		"starting starting starting starting":         "pay [pay] exited with code 0 right after each start x1 running",
+		"starting starting starting starting":         "pay [pay] exited with code 0 right after each start, or before it was healthy x1 running",
 		"starting starting healthy starting starting": "",
 		"healthy healthy healthy healthy":             "",
 	} {
 		bubble(t, nil, nil, func(t *testing.T, h *harness) {
-			id := h.web("pay", "80", func(c *enginetest.Container) { c.Health = "starting" })
+			id := h.web("pay", "80", func(c *enginetest.Container) { c.Health, c.Labels["SERVICE_NAME"] = "starting", "pay" })
+			unlabelled := h.web("job", "81", func(c *enginetest.Container) { c.Health, c.Labels = "starting", nil })
 			for status := range strings.FieldsSeq(runs) {
 				h.eng.SetHealth(id, status, "")
 				h.pass(25 * time.Second)
+				release := h.eng.HangInspect(id) // the die event alone deregisters it
 				h.eng.Die(id, 0, true)
+				h.eng.Die(unlabelled, 0, true)
+				h.pass(3 * time.Second)
+				release()
 				h.pass(100 * time.Millisecond)
 				h.eng.Start(id)
+				h.eng.Start(unlabelled)
 			}
 			h.pass(time.Second)
 			testutil.Equal(t, h.crashes(), want)

@@ -209,6 +209,23 @@ func TestFailure_InNoNetwork(t *testing.T) {
 	})
 }
 
+func TestFailure_DisconnectedWithItsPorts(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		owner := h.web("vpn", "1000", func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "vpn" })
+		unlabelled := h.web("other", "1001", func(c *enginetest.Container) { c.Labels = nil })
+		h.eng.Run(enginetest.Container{Name: "guest", NetworkMode: "container:" + owner, Exposed: []string{"80/tcp"},
+			Labels: map[string]string{"SERVICE_NAME": "guest"}})
+		h.pass(time.Second)
+		for _, id := range []string{owner, unlabelled} {
+			h.eng.Change(id, func(c *enginetest.Container) { c.Ports = nil })
+			h.eng.Disconnect(id, "bridge")
+		}
+		h.pass(time.Second)
+		const why = " is in no network: run `docker network connect`"
+		h.want("disconnected", sid("guest")+" critical/network owner vpn"+why, sid("vpn")+" critical/the container"+why)
+	})
+}
+
 func TestFailure_NetworkOwnerRestarts(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {
 		owner := h.web("vpn", "1000")

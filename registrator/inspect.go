@@ -1,6 +1,7 @@
 package registrator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,6 +124,24 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 	}
 	res.trouble = fmt.Sprintf("network owners are nested deeper than %d", ownerDepth)
 	return res
+}
+
+// newLifetime describes the run that an inspect shows. last is the one before it, or nil.
+func (s *state) newLifetime(res *result, last *lifetime) *lifetime {
+	life := &lifetime{c: res.c, network: cmp.Or(res.owner, res.c), trouble: res.trouble}
+	if life.trouble == "" && life.network.Disconnected(s.info.dockerMajor()) {
+		life.trouble = "the container" + labels.InNoNetwork
+		if res.owner != nil {
+			life.trouble = problems.NetworkOwner + res.owner.Name + labels.InNoNetwork
+		}
+	}
+	switch {
+	case life.trouble == "":
+		life.usable = life.network
+	case last != nil && (res.trouble != "" || len(last.settings.Named) > 0): // a disconnected one without labels just leaves
+		life.usable = last.usable
+	}
+	return life
 }
 
 // ownerTrouble says why c cannot be reached by the network of owner, or "". A network ends with its owner: containers

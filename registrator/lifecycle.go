@@ -232,15 +232,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		isRunning = false // the phase is of an earlier run
 		s.noteStart(rec, c, now)
 	}
-	life := &lifetime{c: c, network: c, trouble: res.trouble}
-	if res.owner != nil {
-		life.network = res.owner
-	}
-	if life.trouble == "" {
-		life.usable, life.trouble = life.network, life.network.Disconnected(s.info.dockerMajor())
-	} else if last != nil {
-		life.usable = last.usable
-	}
+	life := s.newLifetime(res, last)
 	if !isRunning {
 		s.changed = s.changed || len(rec.taken) > 0 // rec may get these service IDs now
 		p = &running{}
@@ -254,6 +246,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
 	rec.updateHealth(c, now)
 	s.rebuild(rec, p)
+	rec.ending.starting = s.isStarting(rec, &p.settings)
 	if !isRunning {
 		s.closeReplaced(c, serviceNames(s.define(rec, now)))
 		s.resumeStop(rec, p, now)

@@ -75,7 +75,7 @@ func (rec *record) vitals() *vitals {
 type lifetime struct {
 	c        *inspected
 	network  *inspected // whose ports and addresses lead to the container: c, or the owner of its network
-	usable   *inspected // network when its owner last provided it; nil: never
+	usable   *inspected // network when it could last be used; nil: never
 	trouble  string     // why network cannot be used
 	settings labels.Result
 }

@@ -171,7 +171,7 @@ func (c *catalog) sharedProblems() (list []Problem) {
 			p.Remedy = "On " + f.node + ": " + excerpt(f.check.Output) + "."
 		case inNetwork:
 			p.Node, p.What = f.node, fmt.Sprintf("The container %s on %s provides no network for %s", excerpt(why.name), f.node, names)
-			p.Remedy = "Start it if it does not run. Then restart the containers that share its network, or recreate them if it was recreated."
+			p.Remedy = "Make sure that it runs in a network. Then restart the containers that share it. If it was removed, recreate them all."
 		case inInstance:
 			state := choice.State("missing or not healthy")
 			if target := c.troubled[why]; target != nil {

@@ -65,7 +65,7 @@ func (c *Crash) Cause() string {
 		return fmt.Sprintf("was killed for lack of memory (OOM), exit code %d", c.ExitCode)
 	}
 	if IsCleanExit(c.ExitCode) {
-		return fmt.Sprintf("exited with code %d right after each start", c.ExitCode)
+		return fmt.Sprintf("exited with code %d right after each start, or before it was healthy", c.ExitCode)
 	}
 	return fmt.Sprintf("exited with code %d", c.ExitCode)
 }

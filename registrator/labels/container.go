@@ -66,18 +66,18 @@ func (n *Networking) kind() string {
 	return "network"
 }
 
-// Disconnected says that the container has left its last network, and so has no ports, or returns "". docker is Host.Docker,
-// because other engines do not list every network.
-func (n *Networking) Disconnected(docker int) string {
-	if docker == 0 || n.kind() != "network" || len(n.Networks) > 0 {
-		return ""
-	}
+// InNoNetwork follows the subject of which Disconnected is true.
+const InNoNetwork = " is in no network: run `docker network connect`"
+
+// Disconnected reports whether the container has left its last network, and so has no ports. docker is Host.Docker, because
+// other engines do not list every network.
+func (n *Networking) Disconnected(docker int) bool {
 	for _, bound := range n.Ports {
 		if len(bound) > 0 {
-			return ""
+			return false
 		}
 	}
-	return "the container is in no network: run `docker network connect`"
+	return docker > 0 && n.kind() == "network" && len(n.Networks) == 0
 }
 
 // Host is what the instances of containers take from the host on which they run.

@@ -111,9 +111,9 @@ func (l *locator) direct(p Port, networks []Network) ([]target, string, string) 
 // notPublished says why a port without a host binding is not registered.
 func (l *locator) notPublished() string {
 	detail := "the port is not published on the host (-p), and address mode is " + addressPublished
-	switch disconnected := l.net.Disconnected(l.host.Docker); {
-	case disconnected != "":
-		return disconnected
+	switch {
+	case l.net.Disconnected(l.host.Docker):
+		return "the container" + InNoNetwork
 	case l.net.Task != nil:
 		return "the Swarm service does not publish the port (--publish, or ports: in a stack)"
 	case l.onlyInternalNetworks():

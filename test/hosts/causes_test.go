@@ -38,12 +38,18 @@ func TestCauses(t *testing.T) {
 		for n in 1 2; do docker run -d --name s$n --network container:vpn -l SERVICE_909${n}_NAME=s$n berth-webapp 909$n; done
 		berth wait s1 s2; docker stop vpn`)
 	onlyProblem("The container vpn on " + a.Name + " provides no network for s1 and 1 more")
-	a.Sh("docker start vpn; docker restart s1 s2")
+	a.Sh("docker start vpn; docker restart s1 s2; berth wait s1 s2; docker network disconnect bridge vpn")
+	onlyProblem("network owner vpn is in no network")
+	a.Sh("docker network connect bridge vpn")
 	server.Await("berth doctor")
 
 	t.Log("a container that keeps crashing")
 	a.Sh("docker run -d --name job --restart always -p 8081:8080 -l SERVICE_NAME=jobs berth-webapp -no-such-flag")
 	server.Await("berth explain jobs >said; cat said; grep '^Crashed.*exited with code 2' said")
+	a.Sh(`docker rm -f job; docker run -d --name job --restart always -v /usr:/usr:ro -p 8081:8080 -l SERVICE_NAME=jobs \
+		--health-cmd true --health-interval 5m glibc sleep 11`)
+	onlyProblem("before it was healthy")
+	server.Sh("berth wait -timeout 1s jobs 2>said || true; grep 'job crashed' said")
 	a.Sh("docker rm -f job")
 
 	t.Log("a check that fails without an output")
