@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/store/command"
 )
 
@@ -34,11 +35,14 @@ type proposal struct {
 type batcher struct {
 	queue  chan *proposal
 	flight chan []*proposal
+	ended  chan struct{} // closed when run has answered all that it gave to raft
 	log    *Log
 }
 
 func newBatcher(l *Log) *batcher {
-	return &batcher{queue: make(chan *proposal, 4*maxBatchEntries), flight: make(chan []*proposal, maxInFlight-1), log: l}
+	return &batcher{
+		queue: make(chan *proposal, 4*maxBatchEntries), flight: make(chan []*proposal, maxInFlight-1), ended: make(chan struct{}), log: l,
+	}
 }
 
 // propose waits until the command has been applied here, and returns the FSM's answer.
@@ -46,25 +50,30 @@ func (b *batcher) propose(ctx context.Context, data []byte) (command.Result, err
 	p := &proposal{data: data, done: make(chan struct{})}
 	select {
 	case b.queue <- p:
+	case <-b.ended:
 	case <-ctx.Done():
 		return command.Result{}, ctx.Err()
 	}
 	select {
 	case <-p.done:
-		if p.err != nil {
-			return command.Result{}, p.err
+	case <-b.ended:
+		if !signal.Closed(p.done) {
+			return command.Result{}, berth.ErrClosed
 		}
-		res, ok := p.future.Response().(command.Result)
-		if !ok {
-			return res, fmt.Errorf("raft gave %T for a command", p.future.Response())
-		}
-		return res, nil
 	case <-ctx.Done():
 		return command.Result{}, ctx.Err()
 	}
+	if p.err != nil {
+		return command.Result{}, p.err
+	}
+	res, ok := p.future.Response().(command.Result)
+	if !ok {
+		return res, fmt.Errorf("raft gave %T for a command", p.future.Response())
+	}
+	return res, nil
 }
 
-// run moves proposals from the queue to raft until ctx ends. Then it refuses those that still wait.
+// run moves proposals from the queue to raft until ctx ends. Those that still wait, or come later, are refused.
 func (b *batcher) run(ctx context.Context) error {
 	delivered := make(chan struct{})
 	go func() {
@@ -78,7 +87,7 @@ func (b *batcher) run(ctx context.Context) error {
 		case <-ctx.Done():
 			close(b.flight)
 			<-delivered
-			b.refuse()
+			close(b.ended)
 			return nil
 		case p := <-b.queue:
 			b.submit(b.gather(p))
@@ -150,18 +159,6 @@ func (b *batcher) deliver(props []*proposal) {
 func (p *proposal) finish(err error) {
 	p.err = err
 	close(p.done)
-}
-
-// refuse answers the proposals that are left in the queue when the store stops.
-func (b *batcher) refuse() {
-	for {
-		select {
-		case p := <-b.queue:
-			p.finish(berth.ErrClosed)
-		default:
-			return
-		}
-	}
 }
 
 // applyError separates errors that mean "surely not written" (ErrNotLeader) from errors that leave it unknown.
