@@ -87,7 +87,9 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 		if end, ok := s.newEnd(rec, c, now); ok {
 			s.exitCauses.forget(rec.id)
 			rec.ending.crashedAt = 0
-			if rec.ending.unready++; !rec.ending.starting {
+			if rec.ending.starting {
+				rec.ending.unready++
+			} else {
 				rec.ending.unready = 0
 			}
 			if rec.crashed(c, end) {

@@ -24,6 +24,9 @@ func (r *Result) addReaped(ctx context.Context, cluster Cluster) {
 	}
 	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}
 	history, _, _ := cluster.History(ctx, berth.HistoryFilter{}, stale) // The rest of the result holds without it.
+	if !slices.ContainsFunc(history, func(e *berth.HistoryEntry) bool { return e.Text == ReapedText }) {
+		return
+	}
 	decided, returned := map[string]bool{}, map[string]bool{}
 	for _, s := range r.Services {
 		decided[strings.ToLower(s.Name)] = true

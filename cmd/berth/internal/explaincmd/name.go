@@ -251,6 +251,11 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 			return explainFailed(m.e, err)
 		}
 	}
+	m.e.Result(newExplanation(nil, nil))
+	if causes := m.whyAbsent(); len(causes) > 0 {
+		m.e.Nothing(fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n")))
+		return 1
+	}
 	text := fmt.Sprintf("No container %q, and no service: no host that answers knows this name or ID", m.name)
 	if m.serviceOnly {
 		text = fmt.Sprintf("No service %q: it has no instance, and no container asks for this name", m.name)
@@ -267,10 +272,6 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	if m.hidden {
 		text += "\n" + textHidden
 	}
-	if causes := m.whyAbsent(); len(causes) > 0 {
-		text = fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n"))
-	}
-	m.e.Result(newExplanation(nil, nil))
 	m.e.Nothing(text)
 	return 1
 }
