@@ -37,6 +37,7 @@ type syncer struct {
 	comparing bool        // anti-entropy is under way
 	waiting   time.Time   // since when a round has been tried; zero: the last one has succeeded
 	callers   int         // that waited for the last round or wait already
+	committed uint64      // rounds
 }
 
 func newSyncer(h *host) *syncer {
@@ -171,6 +172,7 @@ func (s *syncer) runRound(ctx context.Context) (refused bool, err error) {
 		return false, err
 	}
 	s.callers, s.waiting = r.waiters+s.next.waiters, time.Time{}
+	s.committed++
 	r.finish()
 	return s.noteAnswers(ops), nil
 }

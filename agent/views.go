@@ -58,6 +58,13 @@ func (a *Agent) Written() bool {
 	return !a.sync.isBehind() && a.sync.inflight == nil
 }
 
+// Rounds counts this host's writes that the catalog has taken. Each has all that had changed when it began.
+func (a *Agent) Rounds() uint64 {
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	return a.sync.committed
+}
+
 // Waiting is how long the catalog has kept this host's present write waiting; 0 without one.
 func (a *Agent) Waiting() time.Duration {
 	a.host.mu.Lock()

@@ -14,11 +14,15 @@ import (
 // revivalWait is how long gossip has to tell the leader that this host is no longer behind.
 const revivalWait = 500 * time.Millisecond
 
+// catchUpRounds are the write that ends an outage, which may be as old as that, and one that began after it.
+const catchUpRounds = 2
+
 // behindTag tells the leader, by member.TagBehind, that the catalog lacks changes of this host.
 type behindTag struct {
 	cfg     *Config
 	wanted  atomic.Bool // gossip follows it, which takes time
 	changed signal.Broadcast
+	since   uint64 // Agent.Rounds when this host fell behind; only update uses it
 }
 
 // begin sets the tag before gossip runs, because a starting host has yet to write its instances.
@@ -29,7 +33,12 @@ func (b *behindTag) begin() {
 
 // update reports whether this host is behind now, and wakes announce if that has changed.
 func (b *behindTag) update() bool {
-	behind := b.cfg.Agent.Waiting() >= writeGrace || b.wanted.Load() && !b.cfg.Agent.Written()
+	var behind bool
+	if agent := b.cfg.Agent; b.wanted.Load() {
+		behind = !agent.Written() && agent.Rounds() < b.since+catchUpRounds
+	} else {
+		behind, b.since = agent.Waiting() >= writeGrace, agent.Rounds()
+	}
 	if b.wanted.Swap(behind) != behind {
 		b.changed.Fire()
 	}

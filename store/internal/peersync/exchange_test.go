@@ -32,6 +32,7 @@ func (h *host) Awaits(string) bool                  { return false }
 func (h *host) Written() bool                       { return !h.unwritten.Load() }
 func (h *host) Waiting() time.Duration              { return 0 }
 func (h *host) WatchEntries() <-chan struct{}       { return nil }
+func (h *host) Rounds() uint64                      { return 0 }
 func (h *host) Lag() time.Duration                  { return 0 }
 func (h *host) Leader() string                      { return h.leader }
 func (h *host) Contact() (Contact, <-chan struct{}) { return h.contact, nil }
