@@ -64,8 +64,7 @@ func (s *syncer) compareSoon() {
 func (s *syncer) run(ctx context.Context) error {
 	retry := backoff.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	refusals := backoff.Backoff{Min: 5 * time.Second, Max: fullEvery}
-	full := time.NewTimer(s.fullInterval())
-	defer full.Stop()
+	compareAt := time.Now().Add(s.fullInterval())
 	var failing time.Time // since when
 	warned := false
 	for {
@@ -91,18 +90,18 @@ func (s *syncer) run(ctx context.Context) error {
 		}
 		if !failing.IsZero() {
 			failing = time.Time{}
-			full.Reset(recheckWait + rand.N(recheckWait))
+			compareAt = time.Now().Add(recheckWait + rand.N(recheckWait))
 		}
-		if refused {
-			full.Reset(refusals.Next())
+		if refused { // never later than planned, since refusals may not pause
+			compareAt = time.Now().Add(min(refusals.Next(), time.Until(compareAt)))
 		}
 		select {
 		case <-ctx.Done():
 		case <-s.host.wake:
 		case <-s.retryNow:
-		case <-full.C:
+		case <-time.After(time.Until(compareAt)):
 			s.compareSoon()
-			full.Reset(s.fullInterval())
+			compareAt = time.Now().Add(s.fullInterval())
 		}
 		if !refused {
 			refusals.Reset()

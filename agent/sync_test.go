@@ -281,6 +281,19 @@ func TestAgent_Refusal_OfACheckBringsTheServiceBack(t *testing.T) {
 	})
 }
 
+func TestAgent_Refusal_OfEachChangeDoesNotPutOffTheRepair(t *testing.T) {
+	withAgent(t, func(t *testing.T, f *fakeCatalog, a *Agent) {
+		def := berth.ServiceDefinition{Name: "web", Check: &berth.CheckDefinition{CheckTarget: berth.CheckTarget{TTL: berth.Duration(time.Hour)}}}
+		testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
+		f.set(func() { f.deregister(&berth.Deregistration{ServiceID: "web"}) })
+		for i := range 10 {
+			testutil.NoError(t, a.UpdateTTL("service:web", []string{"warning", "passing"}[i%2], ""))
+			advance(time.Second)
+		}
+		testutil.Equal(t, f.ids(), "web service:web=passing")
+	})
+}
+
 func TestSyncScale(t *testing.T) {
 	for nodes, want := range map[int]int{1: 1, 128: 1, 129: 2, 256: 2, 257: 3, 512: 3, 8192: 7} {
 		if got := syncScale(nodes); got != want {
