@@ -41,14 +41,19 @@ func (c *cluster) startServices(clients int) (a, b *host) {
 }
 
 // timesToOmit powers hosts off together, several times. It returns how long each other host still gave any out, sorted.
-func (c *cluster) timesToOmit(rounds int, rack ...*host) (took []time.Duration) {
+func (c *cluster) timesToOmit(rounds int, rack ...*host) []time.Duration {
+	return c.timesUntil(func(h *host) condition { return h.gives("web.service", 0, rack) }, rounds, (*host).powerOff, rack)
+}
+
+// timesUntil ends hosts together, several times. It returns how long a condition took to hold at each other host, sorted.
+func (c *cluster) timesUntil(holds func(*host) condition, rounds int, end func(*host), rack []*host) (took []time.Duration) {
 	others := slices.DeleteFunc(c.hosts(), func(h *host) bool { return slices.Contains(rack, h) })
 	for round := range rounds {
 		time.Sleep(10*time.Second + time.Duration(round)*137*time.Millisecond) // at different moments of gossip's rounds
-		each(rack, (*host).powerOff)
+		each(rack, end)
 		for began, waiting := time.Now(), slices.Clone(others); len(waiting) > 0; time.Sleep(50 * time.Millisecond) {
 			waiting = slices.DeleteFunc(waiting, func(h *host) bool {
-				omits := h.gives("web.service", 0, rack)() == nil
+				omits := holds(h)() == nil
 				if omits {
 					took = append(took, time.Since(began))
 				}

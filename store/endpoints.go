@@ -39,6 +39,7 @@ func (s *server) portEndpoints() map[string]portEndpoint {
 		"POST " + pathReport:              {open: forAgents},
 		"GET " + pathProblems:             {forAgents, p.serveProblems},
 		"GET " + pathPosition:             {forAgents, s.orRelay(p.servePosition)},
+		"POST " + pathOverdue:             {forAgents, p.serveOverdue},
 		"GET " + pathWANRoutes:            {forAgents, p.serveRoutes},
 		"POST " + hosttoken.PathToken:     {forAgents, s.hostTokens.ServeToken},
 		"POST " + roster.Path:             {forAgents, s.rosterServer.ServeRoster},

@@ -40,7 +40,7 @@ func newLive(s *Store) *Live {
 	l.saved = l.load()
 	l.hosts = gossip.NewMonitor(s.directory.LAN, liveness.Config{
 		Leaderless: l.leaderless, Recorded: l.recordedHosts, Passing: l.isPassing,
-		Rejoin: s.directory.MayRejoin(), Hearing: l.hearing,
+		Rejoin: s.directory.MayRejoin(), Hearing: l.hearing, Leads: l.leads, AskLeader: l.askLeader,
 	}, l.saved.Hosts...)
 	s.OnChange(func(changes []berth.Change) {
 		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {

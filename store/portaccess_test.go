@@ -26,7 +26,7 @@ import (
 // clientEndpoints are all that a client's certificate opens. Before you add one, make sure that it gives no secret and
 // changes nothing of another node.
 var clientEndpoints = strings.Fields(`store/who store/query store/propose store/coordinate store/node store/token
-	store/position store/stats
+	store/position store/stats store/overdue
 	store/datacenters store/replica store/requests store/answer store/problems store/wan-routes store/cli-token
 	store/roster store/report problems/list problems/notified problems/sent`)
 

@@ -64,6 +64,7 @@ type server struct {
 	restoring signal.Mutex                        // held while an operator's snapshot is restored
 
 	onChange func([]berth.Change)
+	agree    func(overdue []string) []string // see liveness.Monitor.Agree
 }
 
 // unreadable ends the agent, because its log has an entry that this version does not know.

@@ -113,7 +113,7 @@ func open(cfg Config) (_ *Store, srv *server, _ error) {
 			return nil, nil, err
 		}
 		s.role, s.operator, tokens, raft = srv, operations{srv}, srv.hostTokens, srv.raft
-		srv.duties.Silent = s.live.isSilent
+		srv.duties.Silent, srv.agree = s.live.isSilent, s.live.hosts.Agree
 	} else {
 		agent := openClient(s.router, s.tellChanges)
 		s.role, s.operator = agent, agent

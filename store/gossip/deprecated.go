@@ -30,7 +30,8 @@ func NewRollCall(p *Pool) *RollCall {
 	r := new(RollCall)
 	r.monitor = NewMonitor(p, liveness.Config{
 		Leaderless: r.leaderless.Load, Recorded: func() []liveness.Recorded { return nil },
-		Passing: func(string) bool { return true },
+		Passing: func(string) bool { return true }, Leads: func() bool { return false },
+		AskLeader: func(context.Context, []string) []string { return nil },
 	})
 	return r
 }

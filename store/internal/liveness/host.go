@@ -25,12 +25,15 @@ type host struct {
 	missedSince time.Time // the first of the calls that it has missed in a row; zero: it responds
 	silent      bool      // not even its kernel has responded to the last call
 	overdue     bool      // it has missed calls for Config.Grace
+	pinged      bool      // once it was overdue, by this agent as the leader
+	mute        bool      // it has missed that ping too, so no firewall has merely closed TCP
+	agreed      bool      // it is overdue at the leader and at another agent
 	confirmed   bool      // it has failed, and has not responded since
 	backAt      time.Time // it has responded again, but has not reported its instances yet
 
 	underSuspicion bool // its next call is urgent
 	spreads        bool // if it misses that, the other agents are told
-	swept          bool // another host has gone silent since its last call
+	swept          bool // another host has stopped responding since its last call
 	calling        bool
 	called         time.Time
 }
@@ -38,10 +41,14 @@ type host struct {
 // gone reports whether gossip does not have the host as a living member.
 func (h *host) gone() bool { return h.status != berth.MemberAlive && h.status != berth.MemberLeaving }
 
+// missing reports whether the host has missed its last call, and gossip still has it.
+func (h *host) missing() bool { return !h.gone() && !h.missedSince.IsZero() }
+
 func (h *host) hasAccepted() bool { return h.acceptedAt != "" && h.acceptedAt == h.addr }
 
 func (h *host) clear() {
 	h.confirmed, h.missedSince, h.silent, h.overdue = false, time.Time{}, false, false
+	h.pinged, h.mute, h.agreed = false, false, false
 }
 
 // observe takes the host's entry in gossip, which is zero if there is none.
@@ -81,13 +88,14 @@ func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	c.needsPing = c.gone && leaderless && !heard
 	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
 	c.pingSuffices = !h.hasAccepted()
+	c.lastChance = h.missing() && now.Sub(h.missedSince) >= cfg.Grace && h.hasAccepted() && !h.pinged && cfg.Leads()
 	h.calling, h.called, h.underSuspicion, h.swept = true, now, false, false
 	return c
 }
 
 // record takes the result of a call.
 func (h *host) record(r result, cfg *Config, leaderless bool) {
-	h.calling, h.spreads = false, false
+	h.calling, h.spreads = false, h.spreads && !r.responds
 	if r.addr != h.addr {
 		return
 	}
@@ -105,6 +113,9 @@ func (h *host) record(r result, cfg *Config, leaderless bool) {
 	}
 	h.missedSince, h.silent = cmp.Or(h.missedSince, r.began), r.silent
 	h.overdue = r.began.Sub(h.missedSince) >= cfg.Grace
+	if r.lastChance && h.overdue {
+		h.pinged, h.mute = true, !r.acknowledged
+	}
 	h.confirmed = h.confirmed || h.gone() && (h.status != berth.MemberNone || h.overdue) || h.overdue && leaderless
 }
 

@@ -30,11 +30,13 @@ const (
 // Verdicts lists the hosts that do not respond by their status, as sorted names. The lists never change.
 type Verdicts struct {
 	Suspect     []string // they have missed a call, and nothing confirms that yet
-	Failed      []string // confirmed by gossip, or without a leader by a longer silence
+	Failed      []string // confirmed by gossip or a second opinion, or without a leader by a longer silence
 	Silent      []string // they have missed all calls for as long as gossip allows, whatever gossip says
 	Unreachable []string // silent, although gossip has long had them as alive
 
 	Memory []Memory // for the next run
+
+	needOpinion, mute []string // see host
 }
 
 // Gossip is the LAN pool.
@@ -72,6 +74,10 @@ type Config struct {
 	Passing    func(name string) bool // reports whether the catalog has the host as alive
 	Rejoin     bool                   // join recorded hosts that respond, and that gossip lacks
 
+	// Leads reports whether this agent is the leader. AskLeader calls Agree there, and returns nothing after an error.
+	Leads     func() bool
+	AskLeader func(ctx context.Context, overdue []string) (agreed []string)
+
 	// Hearing reports whether this agent asks a host for its instances, and whether it gets them; nil: it asks none.
 	Hearing func(name string) (asked, heard bool)
 }
@@ -83,6 +89,7 @@ type Monitor struct {
 	members    atomic.Bool   // gossip's list may have changed
 	records    atomic.Bool   // likewise Recorded
 	suspicions *signal.Queue[suspicion]
+	opinions   *signal.Queue[string] // hosts that a second agent misses
 	statuses   atomic.Pointer[Verdicts]
 	changed    signal.Broadcast
 
@@ -112,7 +119,7 @@ func New(cfg Config, last []Memory) *Monitor {
 	}
 	m := &Monitor{
 		cfg: cfg, again: make(chan struct{}, 1), suspicions: signal.NewQueue[suspicion](4 * MaxHosts),
-		hosts: map[string]*host{},
+		opinions: signal.NewQueue[string](4 * MaxHosts), hosts: map[string]*host{},
 	}
 	for _, old := range last {
 		if h := m.host(old.Name); h != nil {
@@ -158,12 +165,14 @@ func (m *Monitor) LookAgain() { signal.Wake(m.again) }
 func (m *Monitor) Run(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
+	calls.Go(func() { m.askLeader(ctx) })
 	results, running := make(chan result, MaxHosts), 0
 	m.members.Store(true)
 	m.readRecords()
 	for {
 		now := time.Now()
 		m.refresh(now)
+		m.takeOpinions()
 		var due <-chan time.Time
 		ready, next := m.plan(now)
 		for _, h := range ready[:min(len(ready), MaxHosts-running)] {
@@ -180,6 +189,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 			return nil
 		case <-m.again:
 		case <-due:
+		case <-m.opinions.Wake():
 		case <-m.suspicions.Wake():
 			m.takeSuspicions()
 		case r := <-results:
@@ -291,14 +301,15 @@ func (m *Monitor) takeSuspicions() {
 
 func (m *Monitor) take(r result) {
 	h := r.host
-	if r.silent && !r.responds && h.spreads {
+	if !r.responds && h.spreads && (r.silent || len(m.having((*host).missing)) > 1) { // one that refuses only restarts
+		h.spreads = false
 		m.cfg.Gossip.Spread(h.name)
 	}
 	if r.acknowledged && (h.status == berth.MemberFailed || h.status == berth.MemberNone && m.cfg.Rejoin) {
 		m.cfg.Gossip.Reconnect(h.addr)
 	}
-	wasSilent := h.silent
-	if h.record(r, &m.cfg, m.leaderless); h.silent && !wasSilent {
+	wasSilent, wasMissing := h.silent, h.missing()
+	if h.record(r, &m.cfg, m.leaderless); h.silent && !wasSilent || h.missing() && !wasMissing {
 		m.sweep()
 	}
 }
@@ -327,6 +338,8 @@ func (m *Monitor) publish(now time.Time) {
 		Suspect:     m.having(func(h *host) bool { return !failed(h) && h.suspect(now, m.leaderless) }),
 		Silent:      m.having(func(h *host) bool { return h.overdue && h.addr != "" }),
 		Unreachable: m.having(func(h *host) bool { return h.unreachable(now) }),
+		needOpinion: m.having(func(h *host) bool { return h.needsOpinion(now) }),
+		mute:        m.having(func(h *host) bool { return h.mute }),
 	}
 	for _, name := range m.having(func(h *host) bool { return h.acceptedAt != "" || failed(h) }) {
 		h := m.host(name)

@@ -40,6 +40,8 @@ type world struct {
 	mu                  sync.Mutex
 	peers               map[string]*peer
 	leaderless, rejoin  bool
+	leads               bool
+	leaderMisses        []string
 	recorded            []Recorded
 	connections         int
 	spread, reconnected []string
@@ -70,6 +72,8 @@ func (w *world) start(last ...Memory) {
 	w.monitor = New(Config{
 		Self: "self", Gossip: w, Interval: interval, Timeout: timeout, Grace: grace, Rejoin: w.rejoin,
 		Leaderless: func() bool { defer w.lock()(); return w.leaderless },
+		Leads:      func() bool { defer w.lock()(); return w.leads },
+		AskLeader:  func(context.Context, []string) []string { defer w.lock()(); return w.leaderMisses },
 		Recorded:   func() []Recorded { defer w.lock()(); return w.recorded },
 		Passing:    func(name string) bool { defer w.lock()(); return !w.peers[name].notInCatalog },
 		Hearing:    func(name string) (_, _ bool) { defer w.lock()(); return w.peers[name].asked, w.peers[name].heard },

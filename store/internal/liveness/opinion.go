@@ -1,0 +1,62 @@
+package liveness
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"berth/internal/backoff"
+	"berth/internal/signal"
+)
+
+// Gossip confirms one failure at a time, and more slowly with each. So a host has also failed once it is overdue both at
+// the leader and at another agent. That holds for these two alone: the catalog, and so each session, waits for gossip.
+
+// asksPerInterval is how often an agent asks the leader, for which the host may become overdue a little later.
+const asksPerInterval = 4
+
+// needsOpinion leaves out a host that this agent has never reached, or that gossip keeps reaching.
+func (h *host) needsOpinion(now time.Time) bool {
+	return h.overdue && !h.agreed && !h.gone() && h.hasAccepted() && !h.unreachable(now)
+}
+
+// Agree is the leader's side of Config.AskLeader. It returns those of another agent's overdue hosts that it misses too.
+func (m *Monitor) Agree(overdue []string) (agreed []string) {
+	for _, name := range m.statuses.Load().mute {
+		if slices.Contains(overdue, name) {
+			agreed = append(agreed, name)
+			m.opinions.Put(name)
+		}
+	}
+	return agreed
+}
+
+// askLeader asks about the hosts that need a second opinion, until ctx ends.
+func (m *Monitor) askLeader(ctx context.Context) {
+	for ctx.Err() == nil {
+		now, changed := m.Verdicts()
+		if len(now.needOpinion) == 0 {
+			signal.Await(ctx, changed)
+			continue
+		}
+		if !m.cfg.Leads() && !m.cfg.Leaderless() {
+			for _, name := range m.cfg.AskLeader(ctx, now.needOpinion) {
+				m.opinions.Put(name)
+			}
+		}
+		_ = backoff.Sleep(ctx, m.cfg.Interval/asksPerInterval)
+	}
+}
+
+// takeOpinions confirms what a second agent agrees with. A leader that misses all hosts goes by its own calls.
+func (m *Monitor) takeOpinions() {
+	names := m.opinions.Drain()
+	if len(m.having(func(h *host) bool { return !h.gone() && !h.overdue })) == 0 {
+		names = append(names, m.having(func(h *host) bool { return h.mute })...)
+	}
+	for _, name := range names {
+		if h := m.host(name); h != nil && h.overdue {
+			h.agreed, h.confirmed = true, true
+		}
+	}
+}
