@@ -2,6 +2,8 @@ package state
 
 import (
 	"cmp"
+	"maps"
+	"net"
 	"slices"
 
 	"berth"
@@ -15,6 +17,7 @@ type NodeContent struct {
 	Checks   []*berth.Check // CriticalSince dates those that the store does not have as critical
 	Awaited  string         // the store's instances from this source stay
 	Alive    bool           // the agent responds now, whatever the node's serfHealth says
+	Address  string         // replaces the node's, if it is an IP address
 }
 
 // Overlay returns the present state with other contents on some nodes, and reports whether that is a difference. The
@@ -53,6 +56,7 @@ func (t command) replaceContent(n NodeContent) {
 		alive := &berth.Check{CheckID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusPassing}
 		t.overlayCheck(n.Node, alive)
 	}
+	t.overlayAddress(name, n.Address)
 	services, checks := map[string]bool{berth.ConsulServiceID: true}, map[string]bool{fold(berth.NodeHealthCheckID): true}
 	for _, s := range n.Services {
 		if s != nil && !services[fold(instanceID(s))] {
@@ -80,6 +84,18 @@ func (t command) replaceContent(n NodeContent) {
 			t.deleteCheck(c)
 		}
 	}
+}
+
+// overlayAddress moves a node, and drops the tagged addresses that repeat its former address.
+func (t command) overlayAddress(name, address string) {
+	old, ip := t.node(name), net.ParseIP(address)
+	if old == nil || ip == nil || ip.Equal(net.ParseIP(old.Address)) {
+		return
+	}
+	moved := *old
+	moved.Address, moved.TaggedAddresses = address, maps.Clone(old.TaggedAddresses)
+	maps.DeleteFunc(moved.TaggedAddresses, func(_, tagged string) bool { return tagged == old.Address })
+	t.applyNode(&moved)
 }
 
 // overlayCheck reports whether the check is valid. A check without an output keeps the one that it has in that status.

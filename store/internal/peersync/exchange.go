@@ -124,7 +124,8 @@ type overlay struct {
 // New starts nothing. It goes on from the last run, since a host that has spoken then may be silent now.
 func New(cfg Config, last []Memory) *Exchange {
 	x := &Exchange{
-		cfg: cfg, own: ownSource{agent: cfg.Agent}, callers: signal.NewQueue[string](MaxPeers), sources: map[string]*source{},
+		cfg: cfg, own: ownSource{agent: cfg.Agent, address: cfg.Self.AdvertiseAddr},
+		callers: signal.NewQueue[string](MaxPeers), sources: map[string]*source{},
 		added: make(chan struct{}, 1), peers: peers{&cfg}, behind: behindTag{cfg: &cfg}, listener: cfg.Directory.LAN.ListenTLS(),
 		self: &berth.Node{Name: cfg.Self.NodeName, Address: cfg.Self.AdvertiseAddr, Datacenter: cfg.Self.Datacenter},
 	}

@@ -37,7 +37,7 @@ func (x *Exchange) follow(s *source) {
 			return
 		}
 		x.update(func(replica *state.Store) (news bool) {
-			if err == nil && have == "" && rows != markRows(replica.Read(), s.node.Name) {
+			if err == nil && s.content == nil && rows != markRows(replica.Read(), s.node.Name) {
 				said.content = nil // the replica may have overtaken this first response
 				return false
 			}
@@ -67,13 +67,13 @@ func (x *Exchange) follow(s *source) {
 func (x *Exchange) ask(s *source, have string) (said report, err error) {
 	wait := max(time.Second, time.Duration(x.peers.livingHosts())*time.Second/pollsPerSecond)
 	query := url.Values{"have": {have}, "wait": {wait.String()}}
-	if contact, _ := x.contact(); contact == Stale {
+	if contact, _ := x.contact(); contact == Stale || x.peers.divided() {
 		query.Set("stale", "true")
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, wait+requestLimit)
 	defer cancel()
 	header, err := x.peers.get(ctx, s, pathOwn, query, &said.content)
-	said.settled = header.Get(headerSettled) != ""
+	said.settled, said.address = header.Get(headerSettled) != "", header.Get(headerAddress)
 	return said, err
 }
 

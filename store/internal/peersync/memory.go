@@ -1,6 +1,7 @@
 package peersync
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -28,7 +29,7 @@ func (x *Exchange) Memory() (all []Memory) {
 	x.mu.Unlock()
 	for _, s := range sources {
 		if body, err := new(command.Encoder).Borrow(s.content); err == nil { // it has been encoded before
-			all = append(all, Memory{s.node.Name, s.node.Address, s.recorded, body})
+			all = append(all, Memory{s.node.Name, cmp.Or(s.address, s.node.Address), s.recorded, body})
 		}
 	}
 	slices.SortFunc(all, func(a, b Memory) int { return strings.Compare(a.Node, b.Node) })
@@ -39,7 +40,8 @@ func (x *Exchange) Memory() (all []Memory) {
 func (x *Exchange) recall(last []Memory) {
 	x.update(func(*state.Store) bool {
 		for _, m := range last {
-			s := &source{node: &berth.Node{Name: m.Node, Address: m.Address, Datacenter: x.self.Datacenter}, recorded: m.Recorded}
+			node := &berth.Node{Name: m.Node, Address: m.Address, Datacenter: x.self.Datacenter}
+			s := &source{node: node, address: m.Address, recorded: m.Recorded}
 			err := new(command.Decoder).Value(m.Content, &s.content)
 			if err == nil && s.content != nil && !x.peers.isSelf(m.Node) && !slices.Contains(s.content.Checks, nil) &&
 				!slices.Contains(s.content.Services, nil) {

@@ -1,18 +1,15 @@
 package peersync
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"berth"
-	"berth/store/internal/membership"
 	"berth/store/member"
 	"berth/store/state"
 )
 
 // This file has the rule that older knowledge of a host never replaces newer. What an agent has known stays over its
-// replica, until that agrees with it or the living host stands by it. Time alone ends nothing.
+// replica, until that agrees with it or the living host stands by it. DESIGN.md has the transitions.
 
 const (
 	// lagMargin is the lag that a server still reports as none.
@@ -24,44 +21,100 @@ const (
 	// provenAfter is well above the time for which gossip has a dead host as alive.
 	provenAfter = 90 * time.Second
 
-	// assumedAfter takes its place for a host that cannot be asked, since its changes are hidden meanwhile.
-	assumedAfter = 10 * time.Second
+	// assumedAfter takes its place for a host that has written since, or cannot be asked: its changes are hidden meanwhile.
+	assumedAfter = 2 * inFlightFor
 )
 
-// evidence is what an agent with a current replica knows beside a source.
+// standing is how a source relates to the replica. Its value is the reason.
+type standing string
+
+// The source stays.
+const (
+	outage   standing = "this agent is cut off from the catalog"
+	apart    standing = "the host may write to another catalog"
+	asking   standing = "the first request is under way"
+	speaking standing = "the host's reports may be ahead of the replica"
+	inFlight standing = "writes from before the host's last report may still arrive"
+	lastWord standing = "nothing newer than the host's last report is known"
+)
+
+// The source is dropped.
+const (
+	unheard  standing = "the host has told nothing"
+	caughtUp standing = "the replica has what the source has"
+	removed  standing = "the catalog has lost the silent host's node"
+	vouched  standing = "the living host stands by the catalog"
+)
+
+func (s standing) superseded() bool {
+	return s == unheard || s == caughtUp || s == removed || s == vouched
+}
+
+// evidence is what an agent knows beside a source.
 type evidence struct {
 	replica         *state.Store
+	current         bool // the replica is, and this host's writes do not wait
 	lag, currentFor time.Duration
+	divided         bool         // see peers.divided
 	member          berth.Member // zero if gossip lacks the host
 	askable         bool
 }
 
-// superseded reports whether the replica is at least as new as the source. Call it at each look.
-func (s *source) superseded(e evidence) bool {
+// silentFor is how long a current replica has had to get the writes of a host that no longer speaks.
+func (s *source) silentFor(e evidence) time.Duration { return min(e.currentFor, time.Since(s.heardAt)) }
+
+// observe notes what standing needs to know of the past. Call it at each look.
+func (s *source) observe(e evidence) {
 	if !member.Vouches(e.member) {
 		s.vouchedSince = time.Time{}
 	} else if s.vouchedSince.IsZero() {
 		s.vouchedSince = time.Now()
 	}
+	if !s.heard && s.standing(e) == inFlight {
+		s.recorded = markRows(e.replica.Read(), s.node.Name)
+	}
+}
+
+func (s *source) standing(e evidence) standing {
 	switch {
+	case !e.current:
+		return outage
+	case e.divided && (s.heard || s.content == nil):
+		return apart
+	case s.content == nil && s.failed:
+		return unheard
 	case s.content == nil:
-		return s.failed
-	case s.heard:
-		return age(s.settledSince) > e.lag+lagMargin && s.agrees(e.replica)
-	case s.removed(e.replica.Read()), s.content.Version == "" && s.agrees(e.replica):
-		return true
+		return asking
+	case !s.heard:
+		return s.standingInSilence(e)
+	case age(s.settledSince) > e.lag+lagMargin && s.agrees(e.replica):
+		return caughtUp
 	}
-	rows, quiet := markRows(e.replica.Read(), s.node.Name), min(e.currentFor, time.Since(s.heardAt))
-	if quiet < inFlightFor { // what arrives now may be older than the host's last report
-		s.recorded, s.movedAt = rows, time.Time{}
-		return false
+	return speaking
+}
+
+func (s *source) standingInSilence(e evidence) standing {
+	rows, proof := markRows(e.replica.Read(), s.node.Name), provenAfter
+	if rows != s.recorded || !e.askable {
+		proof = assumedAfter
 	}
-	if rows != s.recorded && s.movedAt.IsZero() {
-		s.movedAt = time.Now()
+	switch {
+	case s.removed(e.replica.Read()):
+		return removed
+	case s.content.Version == "" && s.agrees(e.replica): // it is a copy of rows, so no earlier write is on its way
+		return caughtUp
+	case s.silentFor(e) < inFlightFor:
+		return inFlight
+	case rows.Rows == 0 && e.member.Status != berth.MemberAlive:
+		return removed
+	case s.agrees(e.replica):
+		return caughtUp
+	case e.divided && proof == provenAfter: // only a write shows which catalog it stands by
+		return apart
+	case min(s.silentFor(e), age(s.vouchedSince)) > proof:
+		return vouched
 	}
-	vouched := min(quiet, age(s.vouchedSince))
-	return vouched > provenAfter || !e.askable && vouched > assumedAfter || min(vouched, age(s.movedAt)) > inFlightFor ||
-		rows.Rows == 0 && e.member.Status != berth.MemberAlive || s.agrees(e.replica)
+	return lastWord
 }
 
 // age is 0 for what has not happened.
@@ -90,64 +143,6 @@ func (s *source) agrees(replica *state.Store) bool {
 	}
 	_, differs := replica.Overlay(n)
 	return !differs
-}
-
-// rebase notices a replica that has been replaced. Where the new one is older, as after a restore or a recovery, the
-// former rows count as the host's last report. It needs the lock.
-func (x *Exchange) rebase() {
-	former, replica := x.base.Load(), x.cfg.Replica.State()
-	if former == replica || former == x.cfg.Former && replica.Index() == 0 { // a server has yet to read its log
-		return
-	}
-	before, now, kept := former.Read(), replica.Read(), false
-	for _, n := range x.owned(before, now) {
-		if !now.Undoes(before, n.Name) {
-			continue
-		}
-		s := x.source(n)
-		if s.content == nil {
-			s.content, kept = copyRows(before.NodeNamed(n.Name)), true
-		}
-		s.recorded, s.movedAt, s.vouchedSince = markRows(now, n.Name), time.Time{}, time.Time{}
-	}
-	if kept {
-		x.publish() // before State can take the new replica without the lock
-	}
-	x.base.Store(replica)
-}
-
-// Saw notes a node that a commit has changed or removed. It never blocks.
-func (x *Exchange) Saw(node string) { x.seen.Store(strings.ToLower(node), true) }
-
-// owned returns the nodes of which this agent may know more than a new replica. One that it has seen go has no instances.
-func (x *Exchange) owned(before, now *state.Reader) []*berth.Node {
-	for _, n := range membership.AgentNodes(before) {
-		x.Saw(n.Name)
-	}
-	members := x.peers.members()
-	is := func(n *berth.Node, status berth.MemberStatus) bool {
-		return members[strings.ToLower(n.Name)].Status == status
-	}
-	return slices.Concat(
-		slices.DeleteFunc(membership.AgentNodes(before), func(n *berth.Node) bool { return !membership.HasAgent(now, n.Name) && !is(n, berth.MemberAlive) }),
-		slices.DeleteFunc(membership.AgentNodes(now), func(n *berth.Node) bool {
-			_, seen := x.seen.Load(strings.ToLower(n.Name))
-			return membership.HasAgent(before, n.Name) || !seen && !is(n, berth.MemberLeft)
-		}),
-	)
-}
-
-// isPassing takes a node that has an agent.
-func isPassing(r *state.Reader, n *berth.Node) bool {
-	return r.Check(n.Name, berth.NodeHealthCheckID).Status == berth.StatusPassing
-}
-
-// copyRows makes a content of a node's rows, which may be nil. The host's next report replaces it.
-func copyRows(n *berth.NodeServices) *content {
-	if n == nil {
-		return new(content)
-	}
-	return &content{Services: n.Services, Checks: n.Checks}
 }
 
 // rowsMark changes whenever a node's agent writes to the catalog, or the node is removed.

@@ -38,7 +38,8 @@ func TestSuperseded_ASilentHostsReport(t *testing.T) {
 		"the replica agrees":          {failed, true, writes{20: removal("stored-a")}, 20},
 		"it agrees, but only briefly": {failed, true, writes{1: removal("stored-a"), 2: other}, never},
 		"its node is removed":         {failed, true, writes{1: removal("")}, 1},
-		"it writes":                   {alive, true, writes{20: other}, 26},
+		"it writes":                   {alive, true, writes{20: other}, 20},
+		"it writes soon":              {alive, true, writes{6: other}, 11},
 		"an earlier write arrives":    {alive, true, writes{2: other}, 91},
 		"it cannot be asked":          {alive, false, nil, 11},
 	} {
@@ -52,7 +53,8 @@ func TestSuperseded_ASilentHostsReport(t *testing.T) {
 					if op, ok := tc.writes[second]; ok {
 						write(t, replica, op)
 					}
-					if s.superseded(evidence{replica, 0, time.Since(began), tc.member, tc.askable}) {
+					e := evidence{replica: replica, current: true, currentFor: time.Since(began), member: tc.member, askable: tc.askable}
+					if s.observe(e); s.standing(e).superseded() {
 						break
 					}
 					time.Sleep(time.Second)
@@ -61,4 +63,29 @@ func TestSuperseded_ASilentHostsReport(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The host has added an instance and removed it again. The replica agrees only because it has yet to get both writes.
+func TestStanding_OfAHostThatSpeaks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e, s := evidence{replica: replicaWith(t), current: true}, &source{node: &berth.Node{Name: "a"}}
+		alive := &berth.Check{CheckID: berth.NodeHealthCheckID, Name: berth.NodeHealthCheckName, Status: berth.StatusPassing}
+		write(t, e.replica, berth.CatalogOp{Register: &berth.Registration{Node: "a", Address: "10.0.0.1", Check: alive}})
+		testutil.Equal(t, s.standing(e), asking)
+		said := &content{Version: "1", Services: []*berth.ServiceInstance{container("stored-a")}}
+		s.take(report{content: said, settled: true}, e.replica.Read(), 1)
+		time.Sleep(900 * time.Millisecond)
+		testutil.Equal(t, s.standing(e), speaking)
+		time.Sleep(time.Second)
+		testutil.Equal(t, s.standing(e), caughtUp)
+		e.divided = true
+		testutil.Equal(t, s.standing(e), apart)
+		s.heard, s.content = false, &content{Version: "2"}
+		e.member.Status, e.askable, e.currentFor = berth.MemberAlive, true, time.Hour
+		s.observe(e)
+		time.Sleep(time.Hour)
+		testutil.Equal(t, s.standing(e), apart)
+		e.current = false
+		testutil.Equal(t, s.standing(e), outage)
+	})
 }

@@ -10,12 +10,14 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"berth"
 	"berth/store/command"
 	"berth/store/internal/membership"
+	"berth/store/member"
 )
 
 // peers finds the hosts that take part, authenticates them by their certificates, and sends requests to them.
@@ -29,8 +31,8 @@ func TakesPart(m berth.Member) bool {
 // members are those of the LAN pool, by lower-case name.
 func (p peers) members() map[string]berth.Member { return p.cfg.Directory.Indexed().ByName }
 
-// named returns the member of that name if it takes part. Any member can forge an address in gossip, so the catalog's counts.
-// That also serves for a host that gossip cannot meet, because one of the two has missed a new key.
+// named returns the member of that name if it takes part. The catalog's address serves for a host that gossip cannot meet,
+// because one of the two has missed a new key.
 func (p peers) named(name string) (berth.Member, bool) {
 	m, listed := p.members()[strings.ToLower(name)]
 	_, n := p.cfg.Replica.State().Read().Node(nil, name)
@@ -40,7 +42,20 @@ func (p peers) named(name string) (berth.Member, bool) {
 	case !listed && n != nil && port != 0:
 		return berth.Member{Name: n.Name, Addr: n.Address, Port: uint16(port)}, true
 	}
-	return m, listed && TakesPart(m) && (n == nil || net.ParseIP(n.Address).Equal(net.ParseIP(m.Addr)))
+	return m, listed && TakesPart(m)
+}
+
+// hasMoved reports whether the catalog has a member at another address.
+func (p peers) hasMoved(m berth.Member) bool {
+	_, n := p.cfg.Replica.State().Read().Node(nil, m.Name)
+	return n != nil && !net.ParseIP(n.Address).Equal(net.ParseIP(m.Addr))
+}
+
+// divided reports whether gossip has a living server of another cluster. Any host may then write to that catalog.
+func (p peers) divided() bool {
+	return slices.ContainsFunc(p.cfg.Directory.Indexed().Servers, func(srv member.Server) bool {
+		return srv.Status == berth.MemberAlive && !p.cfg.Directory.Home.Includes(srv)
+	})
 }
 
 func (p peers) isSelf(node string) bool { return strings.EqualFold(node, p.cfg.Self.NodeName) }
@@ -121,7 +136,7 @@ func (p peers) connect(ctx context.Context, s *source) {
 func (p peers) get(ctx context.Context, s *source, path string, query url.Values, out any) (http.Header, error) {
 	m, ok := p.named(s.node.Name)
 	if !ok || m.Status == berth.MemberLeft {
-		return nil, errors.New("gossip does not have it at its address in the catalog")
+		return nil, errors.New("gossip does not have it")
 	}
 	u := url.URL{Scheme: "https", Host: membership.GossipAddr(m), Path: path, RawQuery: query.Encode()}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
@@ -135,6 +150,9 @@ func (p peers) get(ctx context.Context, s *source, path string, query url.Values
 	defer func() { _ = resp.Body.Close() }()
 	if err := p.verify(resp.TLS, s.node.Name); err != nil { // the roster may have changed since the handshake
 		return nil, err
+	}
+	if resp.Header.Get(headerAddress) == "" && p.hasMoved(m) {
+		return nil, errors.New("it has moved, and its release does not tell its address")
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, resp.Body, maxResponse))
 	switch {

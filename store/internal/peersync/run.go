@@ -29,7 +29,7 @@ func (x *Exchange) Run(ctx context.Context) error {
 		}
 		x.followSelf(contact)
 		nodes := x.callers.Drain()
-		if contact == Stale && time.Since(started) >= startGrace {
+		if (contact == Stale || x.peers.divided()) && time.Since(started) >= startGrace {
 			nodes = append(nodes, x.likelyAlive()...)
 		}
 		for _, s := range x.connectSources(ctx, nodes) {
@@ -44,8 +44,6 @@ func (x *Exchange) Run(ctx context.Context) error {
 			look = time.After(lookEvery)
 		case dead:
 			look = time.After(deadPause)
-		default:
-			members = nil
 		}
 		select {
 		case <-ctx.Done():
@@ -127,9 +125,14 @@ func (x *Exchange) connectSources(ctx context.Context, nodes []string) (connecte
 // dropSources drops those that the replica has caught up with, and reports which kinds of hosts are left.
 func (x *Exchange) dropSources(contact Contact, currentFor time.Duration) (living, dead bool) {
 	x.update(func(replica *state.Store) (changed bool) {
+		e := evidence{replica: replica, current: contact == Current, currentFor: currentFor, lag: x.cfg.Replica.Lag(), divided: x.peers.divided()}
 		for key, s := range x.sources {
-			switch m := x.peers.members()[key]; {
-			case contact == Current && s.superseded(evidence{replica, x.cfg.Replica.Lag(), currentFor, m, s.client != nil && TakesPart(m)}):
+			e.member = x.peers.members()[key]
+			e.askable = s.client != nil && TakesPart(e.member)
+			s.observe(e)
+			switch now := s.standing(e); {
+			case now.superseded():
+				x.cfg.Logger.Debug("the replica has a host's instances", "node", s.node.Name, "because", now)
 				if s.stop != nil {
 					s.stop()
 				}

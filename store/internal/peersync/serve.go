@@ -23,6 +23,7 @@ const (
 	pathWithdrawn = "/v1/withdrawn"
 
 	headerSettled = "X-Berth-Settled"
+	headerAddress = "X-Berth-Address" // the host's own word, since any member can forge an address in gossip
 
 	requestLimit = 2 * time.Second // without the wait
 	maxWait      = 10 * time.Second
@@ -49,6 +50,7 @@ func (x *Exchange) serve(ctx context.Context) {
 			if r.URL.Query().Has("stale") { // then its own changes do not reach the catalog either
 				x.callers.Put(node)
 			}
+			w.Header().Set(headerAddress, x.self.Address)
 			mux.ServeHTTP(w, r)
 		}),
 	}

@@ -24,13 +24,15 @@ type content struct {
 
 // report is a host's response to a request for its instances.
 type report struct {
-	*content      // nil: as before
-	settled  bool // its replica is current, and since that began the catalog has once had all its instances
+	*content        // nil: as before
+	settled  bool   // its replica is current, and since that began the catalog has once had all its instances
+	address  string // "" up to release 0.5.0
 }
 
 // ownSource makes this host's reports.
 type ownSource struct {
-	agent Agent
+	agent   Agent
+	address string
 
 	mu      sync.Mutex // guards the rest
 	last    content
@@ -64,7 +66,7 @@ func (o *ownSource) read(contact Contact) report {
 		now.Version = rand.Text()
 	}
 	o.last, o.settled = now, contact == Current && (o.settled || o.agent.Written())
-	return report{&now, o.settled}
+	return report{&now, o.settled, o.address}
 }
 
 // source is a host of which this agent may know more than its replica. The Exchange's mutex guards it.
@@ -77,20 +79,20 @@ type source struct {
 	client *http.Client
 
 	content      *content  // nil until the host has responded
+	address      string    // of its last report
 	heard        bool      // the last request has succeeded
 	heardAt      time.Time // the last time that one has; zero: not in this run
 	failed       bool      // a request has failed
 	settledSince time.Time
 
 	recorded     rowsMark  // the newest rows of the node that are no newer than content
-	movedAt      time.Time // when the replica was first seen to have others
 	vouchedSince time.Time // see member.Vouches
 }
 
 // take reports whether a report is news. now is on the leader's clock.
 func (s *source) take(said report, replica *state.Reader, now int64) (news bool) {
 	news, s.heard, s.recorded = !s.heard, true, markRows(replica, s.node.Name)
-	s.heardAt, s.movedAt = time.Now(), time.Time{}
+	s.heardAt = time.Now()
 	if !said.settled {
 		s.settledSince = time.Time{}
 	} else if s.settledSince.IsZero() {
@@ -100,6 +102,7 @@ func (s *source) take(said report, replica *state.Reader, now int64) (news bool)
 		return news
 	}
 	s.content = succeed(cmp.Or(s.content, &content{Partial: true}), said.content, now)
+	s.address = said.address
 	return true
 }
 
@@ -133,7 +136,7 @@ func succeed(before, next *content, now int64) *content {
 }
 
 func (s *source) nodeContent() state.NodeContent {
-	n := state.NodeContent{Node: s.node, Services: s.content.Services, Checks: s.content.Checks, Alive: s.heard}
+	n := state.NodeContent{Node: s.node, Address: s.address, Services: s.content.Services, Checks: s.content.Checks, Alive: s.heard}
 	if s.content.Partial {
 		n.Awaited = berth.SourceDocker
 	}
