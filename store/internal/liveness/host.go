@@ -77,6 +77,8 @@ func (h *host) observe(m berth.Member, now time.Time) {
 func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	c := call{host: h, name: h.name, addr: h.addr, began: now, limit: cfg.Interval, attempts: attempts, gone: h.gone()}
 	switch {
+	case h.missing() && now.Sub(h.missedSince) >= cfg.Grace && h.hasAccepted() && !h.pinged && cfg.Leads():
+		c.lastChance, c.limit = true, cfg.Timeout // the ping takes as long again
 	case !h.missedSince.IsZero():
 	case h.swept && !h.underSuspicion:
 		c.limit, c.attempts = sweepIntervals*cfg.Interval, sweepAttempts
@@ -88,7 +90,6 @@ func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	c.needsPing = c.gone && leaderless && !heard
 	// A firewall may block only TCP. But a host that has stopped accepting connections serves no new requests either.
 	c.pingSuffices = !h.hasAccepted()
-	c.lastChance = h.missing() && now.Sub(h.missedSince) >= cfg.Grace && h.hasAccepted() && !h.pinged && cfg.Leads()
 	h.calling, h.called, h.underSuspicion, h.swept = true, now, false, false
 	return c
 }
