@@ -44,3 +44,16 @@ func TestBusyHost_ReturnsWhileItsChangesGoOn(t *testing.T) {
 		c.within(20*time.Second, server.mentions("/v1/health/service/kept?passing", a.ip, true), b.resolves("kept.service", a.ip))
 	})
 }
+
+// Gossip reaches the host by way of its neighbour.
+func TestBehindHost_IsNotToldToStart(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		server, a, _ := c.startHolding(2, true)
+		a.powerOff()
+		c.within(usual, server.mentions(problemsPath, "Start the host", true))
+		c.sim.Net.Impair(a.addr(), server.addr(), memnet.Link{NoConnect: true})
+		a.start()
+		c.within(usual, server.mentions(problemsPath, "its agent is back in gossip", true))
+		c.now(server.mentions(problemsPath, "Start the host", false))
+	})
+}

@@ -123,6 +123,10 @@ func (c *catalog) hostProblems() (list []Problem) {
 				p.Why = "it sends no report to the leader, and its gossip port accepts no TCP connection from there" +
 					c.effectOnQuorum(h.node)
 			}
+			if c.isAlive(h.node) && c.Reports[h.node] != nil && !c.Reports[h.node].noSignOfLife {
+				p.Why = "its agent is back in gossip, but has yet to write its instances to the catalog"
+				p.Remedy = "If this lasts, run `berth doctor` on that host: it may not reach the servers' port."
+			}
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
 				p.Remedy += " After a restore into a new cluster, run `berth health` there: it may need " +

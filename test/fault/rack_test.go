@@ -44,8 +44,9 @@ func (c *Cluster) unplug(hosts []*host) {
 	})...)
 }
 
-// loseRack returns how long each survivor's DNS takes to have exactly the survivors, in ascending order.
-func loseRack(t *testing.T, clients, lost int) []time.Duration {
+// loseRack returns how long each survivor's DNS takes to have exactly the survivors, in ascending order. With backups,
+// the survivors' instances are such.
+func loseRack(t *testing.T, clients, lost int, backups bool) []time.Duration {
 	c := newCluster(t, options{servers: 1, clients: clients, stopped: true, configure: func(h *host) {
 		likeInit(h)
 		h.set(map[string]any{"dns_config": map[string]any{"udp_answer_limit": clients + 1}})
@@ -58,9 +59,12 @@ func loseRack(t *testing.T, clients, lost int) []time.Duration {
 	for _, h := range c.hosts {
 		c.answers(h, rackName, plain.Each(c.hosts, (*host).addr)...)
 	}
+	survivors, rack := c.hosts[:len(c.hosts)-lost], c.hosts[len(c.hosts)-lost:]
+	for _, h := range survivors {
+		c.deploy(h, "web", fmt.Sprintf(`"Port":80,"Meta":{"dns_backup":"%t"}`, backups))
+	}
 	time.Sleep(10 * time.Second) // the gossip about the joins ends
 
-	survivors, rack := c.hosts[:len(c.hosts)-lost], c.hosts[len(c.hosts)-lost:]
 	want, took := plain.Each(survivors, (*host).addr), make([]time.Duration, len(survivors))
 	began := time.Now()
 	c.unplug(rack)
@@ -85,14 +89,17 @@ func loseRack(t *testing.T, clients, lost int) []time.Duration {
 	return took
 }
 
+func TestFigure_RackLosesPower(t *testing.T)      { timeRackLoss(t, false) }
+func TestFigure_BackupsReplaceARack(t *testing.T) { timeRackLoss(t, true) }
+
 // Each round has a new cluster, because gossip probes less often after a loss.
-func TestFigure_RackLosesPower(t *testing.T) {
+func timeRackLoss(t *testing.T, backups bool) {
 	figures(t)
 	const clients, lost, rounds = 11, 8, 7
 	var last []time.Duration
 	for round := range rounds {
 		ok := t.Run(fmt.Sprint(round+1), func(t *testing.T) {
-			took := loseRack(t, clients, lost)
+			took := loseRack(t, clients, lost, backups)
 			t.Log("at each survivor:", took)
 			last = append(last, slices.Max(took))
 		})
