@@ -111,3 +111,24 @@ func timeRackLoss(t *testing.T, backups bool) {
 	t.Logf("%d of %d hosts lose power, and the last has left all survivors' DNS (%d rounds): median %v, worst %v",
 		lost, clients+1, len(last), last[len(last)/2], slices.Max(last))
 }
+
+func TestFigure_ADatacenterReplacesARack(t *testing.T) {
+	figures(t)
+	c := newCluster(t, options{servers: 1, clients: 11, datacenters: 2})
+	server, far, rack := c.servers[0], c.hosts[1], c.clients[:8]
+	for _, h := range append([]*host{far}, rack...) {
+		c.deploy(h, "web", `"Port":80`)
+	}
+	c.answers(server, "web.service.dc2.consul", far.addr())
+	testutil.NoError(t, server.put("/v1/failover/web", `{"Datacenters": ["dc2"]}`))
+	time.Sleep(10 * time.Second) // the gossip about the joins ends
+	began := time.Now()
+	c.unplug(rack)
+	for _, h := range rack {
+		h.Kill()
+	}
+	for _, h := range append([]*host{server}, c.clients[8:]...) {
+		c.answers(h, rackName, far.addr())
+	}
+	t.Log("8 of 12 hosts lose power, and all survivors' DNS leads to dc2 after", time.Since(began))
+}
