@@ -204,6 +204,7 @@ func (d *storage) StoreLogs(entries []*raft.Log) error {
 		own[i].Extensions = checksum(e)
 		summed[i] = &own[i]
 	}
+	disk.SimulateSync(d.opt.Dir)
 	err := d.write(func(w *wal.WAL) error { return w.StoreLogs(summed) })
 	d.written.Fire()
 	for _, e := range entries {

@@ -273,6 +273,7 @@ func (r *record) SetStable(key, value []byte) error {
 	if old, _ := r.GetStable(key); bytes.Equal(old, value) {
 		return nil
 	}
+	disk.SimulateSync(filepath.Dir(r.f.Name()))
 	return r.change(func(f *facts) {
 		stable := map[string][]byte{string(key): value}
 		for k, v := range f.Stable {

@@ -83,6 +83,7 @@ func (s *schedule) newHost(dc *datacenter, server bool) *host {
 	cfg := h.config()
 	cfg.SetUpByInit, cfg.RejoinAfter = true, true
 	cfg.ACL = store.ACLConfig{Mode: berth.ACLDeny, Primary: "dc1", InitialToken: managementToken}
+	cfg.ReconnectAfter = s.plan.reapAfter
 	if s.plan.compacts {
 		cfg.Raft.SnapshotThreshold, cfg.Raft.TrailingLogs = 50, 20
 	}

@@ -3,7 +3,9 @@
 // A host is a store, an agent with a few services, DNS and the HTTP API, with host certificates and ACLs. The cluster grows
 // from one server by join tokens, as with `berth init`. Each step of the plan is an operation (a join, a removal, a key
 // rotation, a restore, a second datacenter, a loss of data, a recovery, a trial of a backup, an old disk) with faults
-// that overlap it and each other. Clients work all the while, in each datacenter. A schedule passes if:
+// that overlap it and each other. Clients work all the while, in each datacenter. Some steps have disks whose fsync takes
+// 300 ms, a host that changes a service ten times a second, or a host that stays away until gossip has reaped it.
+// A schedule passes if:
 //
 //   - keys and consistent catalog reads are linearizable;
 //   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
@@ -13,6 +15,9 @@
 //     follows the domain and the proofs;
 //   - whenever the cluster has settled, each name that a fault has emptied has a problem, and no problem names a healthy
 //     host or service; even during a fault, no server takes a member for a host of another cluster;
+//   - after a busy or a reaped host has returned, and after the last step, each healthy instance is in every host's DNS
+//     and in ?passing within 15 s of the faults' end, under load; on slow disks an election may take a minute before that;
+//   - a majority that needs a reaped server, and in the end each majority, has a leader that commits within 10 s;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
 //   - after a mistaken recovery all sides report the fork first, and its remedies leave one cluster, with each acknowledged

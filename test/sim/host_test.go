@@ -45,6 +45,7 @@ type process struct {
 	api        http.Handler
 	agent      *agent.Agent
 	dns        *dnsproxy.Server
+	liveDNS    *dnsproxy.Server // see resolveLive
 	enrollment *store.Enrollment
 	fatal      atomic.Bool // it has called Config.Fatal
 	dismissed  atomic.Bool // a removal has stopped its agent
@@ -75,7 +76,7 @@ func (h *host) start() {
 
 // wire adds the other components to a store that is about to run.
 func (h *host) wire(p *process) {
-	t, s, log := h.dc.t, h.Store, h.config().Logger
+	t, s, name, log := h.dc.t, h.Store, h.Name, h.config().Logger
 	local, err := agent.New(agent.Config{
 		Logger: log, Node: h.Name, NodeID: s.ID(), Datacenter: h.dc.name, Address: h.IP, Catalog: s,
 	})
@@ -83,7 +84,7 @@ func (h *host) wire(p *process) {
 	testutil.NoError(t, local.Replace(berth.SourceConfig, h.definitions(h.schedule.agreement.beat)))
 	store.LiveOf(s).SpeakFor(local)
 	s.OnChange(func(changes []berth.Change) {
-		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All }) {
+		if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Node == name }) {
 			go local.Sync(true)
 		}
 	})

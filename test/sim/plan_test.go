@@ -13,9 +13,10 @@ var fixedSeeds = []uint64{31, 38, 89}
 
 // plan depends only on its seed. Which host a step meets also depends on the run, such as on who leads.
 type plan struct {
-	seed     uint64
-	compacts bool // raft's logs are short, so that servers catch up by snapshots
-	steps    []step
+	seed      uint64
+	compacts  bool          // raft's logs are short, so that servers catch up by snapshots
+	reapAfter time.Duration // reconnect_timeout; 0: the default, which no schedule reaches
+	steps     []step
 }
 
 type step struct {
@@ -44,15 +45,36 @@ func newPlan(seed uint64) plan {
 		chosen = slices.Insert(chosen, rnd.IntN(5), addDatacenter)
 	}
 	for _, op := range append(chosen, longOutage) {
-		s := step{operation: op, seed: rnd.Uint64(), pause: between(rnd, time.Second, 8*time.Second)}
-		for range rnd.IntN(4) {
-			// From 1 ms to 10 s, evenly by magnitude: some operations take three packets, and others many seconds.
-			after := time.Duration(math.Pow(10, 4*rnd.Float64()) * float64(time.Millisecond))
-			s.faults = append(s.faults, timedFault{pick(rnd, faults), after})
+		p.steps = append(p.steps, newStep(rnd, op))
+	}
+	for i := range p.steps {
+		if rnd.IntN(4) == 0 {
+			p.steps[i].addFault(rnd, strains)
 		}
-		p.steps = append(p.steps, s)
+	}
+	insert := func(op operation) { p.steps = slices.Insert(p.steps, 3+rnd.IntN(randomSteps), newStep(rnd, op)) }
+	if rnd.IntN(2) == 0 {
+		insert(busyOutage)
+	}
+	if rnd.IntN(2) == 0 {
+		insert(longAbsence)
+		p.reapAfter = earlyReap
 	}
 	return p
+}
+
+func newStep(rnd *rand.Rand, op operation) step {
+	s := step{operation: op, seed: rnd.Uint64(), pause: between(rnd, time.Second, 8*time.Second)}
+	for range rnd.IntN(4) {
+		s.addFault(rnd, faults)
+	}
+	return s
+}
+
+func (s *step) addFault(rnd *rand.Rand, from []fault) {
+	// From 1 ms to 10 s, evenly by magnitude: some operations take three packets, and others many seconds.
+	after := time.Duration(math.Pow(10, 4*rnd.Float64()) * float64(time.Millisecond))
+	s.faults = append(s.faults, timedFault{pick(rnd, from), after})
 }
 
 func TestPlan_FixedSeedsHaveEveryKindOfStep(t *testing.T) {
@@ -63,11 +85,11 @@ func TestPlan_FixedSeedsHaveEveryKindOfStep(t *testing.T) {
 
 func missingFrom(seeds []uint64) []string {
 	const compaction = "compaction"
-	names := []string{compaction, addDatacenter.name}
+	names := []string{compaction, addDatacenter.name, busyOutage.name, longAbsence.name}
 	for _, op := range operations {
 		names = append(names, op.name)
 	}
-	for _, f := range faults {
+	for _, f := range slices.Concat(faults, strains) {
 		names = append(names, f.name)
 	}
 	planned := map[string]bool{}

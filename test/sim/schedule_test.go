@@ -65,7 +65,10 @@ func (s *schedule) run() {
 	for _, step := range s.plan.steps {
 		s.runStep(step)
 	}
-	s.endFaults()
+	s.checkProgress(s.datacenters...)
+	for _, dc := range s.datacenters {
+		s.checkMajorities(dc)
+	}
 	s.agreement.stopped = true
 	for _, dc := range s.datacenters {
 		s.stopLoad(dc)
@@ -163,13 +166,18 @@ func (s *schedule) settle(dc *datacenter) {
 
 func (s *schedule) await(what string, done func() error) {
 	s.t.Helper()
-	for end := time.Now().Add(patience); ; s.sleep(time.Second) {
+	s.within(patience, what, done)
+}
+
+func (s *schedule) within(limit time.Duration, what string, done func() error) {
+	s.t.Helper()
+	for end := time.Now().Add(limit); ; s.sleep(time.Second) {
 		err := done()
 		if err == nil {
 			return
 		}
 		if time.Now().After(end) {
-			s.t.Fatalf("%s could not %s within %v: %v", s.now(), what, patience, err)
+			s.t.Fatalf("%s could not %s within %v: %v", s.now(), what, limit, err)
 		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"syscall"
 )
 
+// SimulateSync precedes the fsyncs of raft's entries and votes in dir. Simulations replace it, since their disks take no time.
+var SimulateSync = func(dir string) {}
+
 // Full tells whether a write failed because the disk is full or read-only, or the quota is used up. An operator can repair
 // that while the agent runs, so the caller should try again later.
 func Full(err error) bool {

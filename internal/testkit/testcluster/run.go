@@ -33,6 +33,7 @@ func (c *Cluster) Start(i int) {
 	n, r := c.Nodes[i], &run{ended: make(chan struct{})}
 	cfg := n.cfg
 	cfg.Logger = UntilKilled(cfg.Logger, &r.killed)
+	c.mountDisk(n)
 	s, err := store.New(cfg)
 	testutil.NoError(c.t, err)
 	r.ctx, r.cancel = context.WithCancel(context.Background())

@@ -7,8 +7,9 @@
 //		...
 //	})
 //
-// Time passes only while every goroutine waits, so a bound on it holds on any machine. Computing and disks take none.
-// All clusters of a test share its network. When the test ends, each cluster's servers must agree on the state.
+// Time passes only while every goroutine waits, so a bound on it holds on any machine. Computing takes none, nor does a disk
+// without SlowDisk. All clusters of a test share its network. When the test ends, each cluster's servers must
+// agree on the state.
 //
 // Inside Simulate, t.Run and t.Parallel are not allowed, and a real socket stops the clock: connect with Dial. So does
 // waiting for a sync.Mutex whose holder waits for time: make that one a signal.Mutex.
@@ -79,6 +80,8 @@ type Node struct {
 	*store.Store
 	cfg store.Config
 	run *run // nil: stopped
+
+	slowDisks atomic.Int32 // calls of SlowDisk that are in force
 }
 
 // RegisterOwn registers an instance on the node itself, as its agent does. From nodes that are no servers, servers take only that.
