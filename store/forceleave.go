@@ -13,17 +13,20 @@ const forceLeaveTimeout = 10 * time.Second
 
 // ForceLeave gives failed members the status of members that left. node is a name, or a pattern
 // with * and ?. With prune, gossip also forgets the members. A failed agent that only the catalog
-// knows, as after a restore, is removed from the catalog.
+// knows, as after a restore or a reap, is removed from raft and the catalog.
 func (s *Store) ForceLeave(node string, prune, wan bool) error {
-	isMember := slices.ContainsFunc(s.directory.LAN.Members(), func(m berth.Member) bool {
-		return strings.EqualFold(m.Name, node)
-	})
+	_, isMember := s.directory.Indexed().ByName[strings.ToLower(node)]
 	n := s.state().Read().NodeNamed(node)
 	if wan || isMember || n == nil || !slices.ContainsFunc(n.Checks, isFailedAgent) {
 		return s.directory.ForceLeave(node, prune, wan)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), forceLeaveTimeout)
 	defer cancel()
+	if s.cfg.Server && s.state().Read().Instance(node, berth.ConsulServiceID) != nil { // the leader refuses a client's Deregister
+		if err := s.removeFromRaft(ctx, n.Node.ID); err != nil {
+			return err
+		}
+	}
 	return s.Deregister(ctx, &berth.Deregistration{Node: node})
 }
 

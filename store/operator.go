@@ -106,8 +106,8 @@ func (s operations) leaveRaft(ctx context.Context) (removed bool) {
 }
 
 // removeFromRaft has the leader remove a server.
-func (s operations) removeFromRaft(ctx context.Context, id string) error {
-	return s.withServer(ctx, true, func(ctx context.Context, to peer) error { return to.removeServer(ctx, id) })
+func (r *router) removeFromRaft(ctx context.Context, id string) error {
+	return r.withServer(ctx, true, func(ctx context.Context, to peer) error { return to.removeServer(ctx, id) })
 }
 
 // awaitRemoval waits until the leader has removed this server from raft, so that the remaining

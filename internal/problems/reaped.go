@@ -19,7 +19,7 @@ const reapedKept = 24 * time.Hour
 // Its problem names them, but stays a warning that can be dismissed. Every server has the history, so an election ends nothing.
 func (r *Result) addReaped(ctx context.Context, cluster Cluster) {
 	hasRoster := cluster.HasRoster()
-	if hasRoster && !HasKind(r.Problems, KindHostMissing) {
+	if hasRoster && !slices.ContainsFunc(r.Problems, Problem.IsAbsence) {
 		return
 	}
 	stale := berth.QueryOptions{Consistency: berth.ConsistencyStale}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
@@ -31,6 +32,16 @@ func (l *Log) Servers() ([]Server, uint64) {
 		out = append(out, Server{string(s.ID), string(s.Address), s.Suffrage == raft.Voter})
 	}
 	return out, f.Index()
+}
+
+// Voters returns the IDs of those servers that vote.
+func Voters(all []Server) (ids []string) {
+	for _, s := range all {
+		if s.Voter {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
 }
 
 // configuration lists raft's members without copying them. Do not change the result.
@@ -67,15 +78,8 @@ func (l *Log) HandOver(to Server) error {
 // Alone tells whether this server is the only voter. One that is being refilled is not, even while it passes through
 // an old configuration in which it was.
 func (l *Log) Alone() bool {
-	voters, self := 0, false
 	all, _ := l.Servers()
-	for _, s := range all {
-		if s.Voter {
-			voters++
-			self = self || s.ID == l.opt.ID
-		}
-	}
-	return self && voters == 1 && !l.disk.lacksEntries()
+	return slices.Equal(Voters(all), []string{l.opt.ID}) && !l.disk.lacksEntries()
 }
 
 // Empty tells whether this server has never been in a cluster.

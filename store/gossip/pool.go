@@ -25,7 +25,6 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/signal"
 	"berth/store/internal/liveness"
-	"berth/store/member"
 )
 
 // Config of a Pool.
@@ -66,7 +65,7 @@ type Config struct {
 	IsServer func(node string, tags map[string]string) bool
 
 	// OnMembers is called with members that joined, left, failed, changed or were removed. Members may have changed
-	// again since.
+	// again since. One that was reaped after a failure has not left, and has the status berth.MemberNone.
 	OnMembers func([]berth.Member)
 	// OnEvent is called with each user event.
 	OnEvent func(name string, payload []byte, ltime uint64)
@@ -265,12 +264,10 @@ func (p *Pool) handle(ctx context.Context, e serf.Event, members []berth.Member)
 			}
 			bm := p.member(m)
 			if e.Type == serf.EventMemberReap {
-				if m.Status == serf.StatusFailed {
-					tags := map[string]string{member.TagReaped: "1"}
-					maps.Copy(tags, bm.Tags)
-					bm.Tags = tags
-				}
 				bm.Status = berth.MemberLeft
+				if m.Status == serf.StatusFailed {
+					bm.Status = berth.MemberNone
+				}
 				p.ids.release(m.Tags["id"], m.Name)
 			}
 			members = append(members, bm)

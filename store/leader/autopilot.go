@@ -180,7 +180,7 @@ func (p promoter) FilterFailedServerRemovals(c *autopilot.Config, st *autopilot.
 		f.StaleVoters, f.StaleNonVoters = nil, nil
 	}
 	all, _ := p.Raft.Servers()
-	voters := len(slices.DeleteFunc(all, func(s consensus.Server) bool { return !s.Voter }))
+	voters := len(consensus.Voters(all))
 	if dead := len(f.FailedVoters) + len(f.StaleVoters); (voters-dead)/2 >= voters/2 {
 		f.FailedVoters, f.StaleVoters = nil, nil
 	}

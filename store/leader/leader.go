@@ -109,6 +109,9 @@ func (c *Config) admitted(srv member.Server) bool { return c.Admitted == nil || 
 
 // write applies catalog operations in order as one log entry.
 func (c *Config) write(ctx context.Context, ops ...berth.CatalogOp) error {
+	if len(ops) == 0 {
+		return nil
+	}
 	for i := range ops {
 		ops[i].Origin.Cause = berth.CauseGossip
 	}

@@ -153,6 +153,8 @@ func (d *members) reconcile(ctx context.Context, m berth.Member) error {
 		return errors.Join(err, d.nodeAlive(ctx, m))
 	case berth.MemberFailed:
 		return d.nodeFailed(ctx, m.Name)
+	case berth.MemberNone:
+		return d.reap(ctx, m.Name)
 	case berth.MemberLeft:
 		if m.Name == d.Self.Node {
 			return nil // a server that leaves is deregistered by the next leader

@@ -2,15 +2,18 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
 	"berth"
 	"berth/internal/choice"
 	"berth/internal/problems"
+	"berth/store/consensus"
 	"berth/store/member"
 )
 
@@ -33,7 +36,8 @@ func (d *members) nodeUnknown(ctx context.Context, node string) error {
 	return d.reap(ctx, node)
 }
 
-// reap removes a dead node. Its instances in use go one by one, so that the history says which services it took along.
+// reap removes a dead node. Its instances go one by one, so that the history says which services it took along.
+// A voter keeps its failed node, which is all that ties its name to its ID in raft.
 func (d *members) reap(ctx context.Context, node string) error {
 	have := d.State().Read().NodeNamed(node)
 	if have == nil {
@@ -45,10 +49,16 @@ func (d *members) reap(ctx context.Context, node string) error {
 	}
 	var ops []berth.CatalogOp
 	for _, in := range have.Services {
-		if in.ID != berth.ConsulServiceID && !drained[""] && !drained[in.ID] {
-			gone := &berth.Deregistration{Node: node, ServiceID: in.ID}
-			ops = append(ops, berth.CatalogOp{Deregister: gone, Origin: berth.Origin{Text: problems.ReapedText}})
+		op := berth.CatalogOp{Deregister: &berth.Deregistration{Node: node, ServiceID: in.ID}}
+		if !drained[""] && !drained[in.ID] {
+			op.Origin.Text = problems.ReapedText
 		}
+		if in.ID != berth.ConsulServiceID {
+			ops = append(ops, op)
+		}
+	}
+	if peers, _ := d.Raft.Servers(); slices.Contains(consensus.Voters(peers), have.Node.ID) {
+		return errors.Join(d.nodeFailed(ctx, node), d.write(ctx, ops...))
 	}
 	d.Log.Info("deregistering a node that gossip has forgotten", "node", node)
 	return d.write(ctx, append(ops, berth.CatalogOp{Deregister: &berth.Deregistration{Node: node}})...)
@@ -146,24 +156,15 @@ func consulService(srv member.Server, m berth.Member) *berth.ServiceInstance {
 }
 
 func hasCheck(have *berth.NodeServices, c *berth.Check) bool {
-	for _, x := range have.Checks {
-		if x.CheckID == c.CheckID {
-			return x.Status == c.Status && x.Output == c.Output
-		}
-	}
-	return false
+	return slices.ContainsFunc(have.Checks, func(x *berth.Check) bool {
+		return x.CheckID == c.CheckID && x.Status == c.Status && x.Output == c.Output
+	})
 }
 
 func hasService(have *berth.NodeServices, i *berth.ServiceInstance) bool {
-	if i == nil {
-		return true
-	}
-	for _, x := range have.Services {
-		if x.ID == i.ID {
-			return x.Port == i.Port && maps.Equal(x.Meta, i.Meta)
-		}
-	}
-	return false
+	return i == nil || slices.ContainsFunc(have.Services, func(x *berth.ServiceInstance) bool {
+		return x.ID == i.ID && x.Port == i.Port && maps.Equal(x.Meta, i.Meta)
+	})
 }
 
 // nodeFailed makes the node's serfHealth check critical. The instances stay registered, but health queries leave them out.
@@ -204,9 +205,6 @@ func (d *members) nodeLeft(ctx context.Context, m berth.Member) error {
 	}
 	if id := m.Tags["id"]; id != "" && have.Node.ID != "" && have.Node.ID != id {
 		return nil // the name belongs to another agent by now
-	}
-	if m.Tags[member.TagReaped] != "" {
-		return d.reap(ctx, m.Name)
 	}
 	d.Log.Info("member left, deregistering its node", "member", m.Name)
 	return d.write(ctx, berth.CatalogOp{Deregister: &berth.Deregistration{Node: m.Name}})

@@ -3,6 +3,7 @@ package leader
 import (
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,11 +28,8 @@ func (d *members) addServer(srv member.Server) error {
 			voter, found = x.Voter, true
 		}
 	}
-	for _, x := range all {
-		if x.Addr != srv.Addr {
-			continue
-		}
-		if err := d.freeAddress(x, srv, found); err != nil {
+	if i := slices.IndexFunc(all, func(x consensus.Server) bool { return x.Addr == srv.Addr }); i >= 0 {
+		if err := d.freeAddress(all[i], srv, found); err != nil {
 			return err
 		}
 	}
@@ -86,10 +84,7 @@ func (d *members) freeAddress(former consensus.Server, now member.Server, known 
 // removeServer removes a server that has left from raft.
 func (d *members) removeServer(id, name string) error {
 	all, _ := d.Raft.Servers()
-	for _, x := range all {
-		if x.ID != id {
-			continue
-		}
+	if slices.ContainsFunc(all, func(x consensus.Server) bool { return x.ID == id }) {
 		d.Log.Info("server left, removing it from raft", "server", name)
 		if err := d.Raft.RemoveServer(id); err != nil {
 			return fmt.Errorf("remove server %s from raft: %w", name, err)
