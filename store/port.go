@@ -239,5 +239,6 @@ func (p localPeer) serveProgress(w http.ResponseWriter, r *http.Request) {
 	if p.formation.AskedByForeignLeader(r) {
 		progress.LastContact = -1
 	}
-	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local()})
+	voters := consensus.Voters(operations{p.server}.members())
+	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local(), Voters: voters})
 }

@@ -12,6 +12,7 @@ import (
 
 	"berth/internal/problems"
 	"berth/store/internal/decommission"
+	"berth/store/internal/lag"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
@@ -44,6 +45,17 @@ func (s *Store) ClusterFindings() []problems.Finding {
 	var lines []string
 	_ = s.rpc.CallJSON(context.Background(), http.MethodGet, leader, pathProblems, nil, &lines, problemsTimeout)
 	return problems.Unhealthy(lines)
+}
+
+// Voters asks the servers, and returns the IDs in the newest log: one that lost its vote while it was off does not know that.
+func (s *Store) Voters(ctx context.Context) []string {
+	var newest lag.Status
+	for _, status := range lag.NewSurveyor(s.rpc).Survey(ctx, nil, s.directory.AliveServers()...) {
+		if cmp.Or(cmp.Compare(status.LastTerm, newest.LastTerm), cmp.Compare(status.LastIndex, newest.LastIndex)) > 0 {
+			newest = status
+		}
+	}
+	return newest.Voters
 }
 
 func (s *server) forkFindings() []problems.Finding {

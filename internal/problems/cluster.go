@@ -36,11 +36,13 @@ func (f *Facts) clusterProblems() []Problem {
 }
 
 func (f *Facts) noLeader() Problem {
-	var silent, clients []string
+	var silent, voteless, clients []string
 	alive := 0
 	for _, m := range f.Members {
 		lost := m.Status == berth.MemberFailed || m.Status != berth.MemberLeft && f.Rules.Failed.Has(m.Name)
 		switch {
+		case isServer(m) && m.Status == berth.MemberAlive && f.Voters != nil && !slices.Contains(f.Voters, m.Tags["id"]):
+			voteless = append(voteless, m.Name)
 		case isServer(m) && m.Status == berth.MemberAlive: // if only by way of other agents
 			alive++
 		case isServer(m) && lost:
@@ -59,6 +61,8 @@ func (f *Facts) noLeader() Problem {
 	switch {
 	case len(unwritable) > 0:
 		kind, why = kindUnwritable, why+"; "+WhyUnwritable(unwritable)
+	case len(voteless) > 0 && alive <= len(f.Voters)/2:
+		kind, why = kindVoteless, why+"; these servers run, but have no vote: "+Names(voteless)
 	case alive > len(silent): // then there may well be a leader
 		kind = kindCutOff
 	}
@@ -211,6 +215,13 @@ func (f *Facts) tolerance() []Problem {
 	}
 	p := KindNoFailureTolerance.New(Problem{Datacenter: f.Datacenter})
 	p.Why = "two servers vote, and writes stop if either fails"
+	for _, m := range f.Members {
+		votes := func(s berth.ServerHealth) bool { return s.Name == m.Name && s.Voter }
+		if isServer(m) && f.mayVote(m.Name) && !slices.ContainsFunc(f.Autopilot.Servers, votes) {
+			p.Why += "; this server runs, but has no vote: " + m.Name
+			p.Remedy = "The leader gives it a vote once it keeps up. If that takes minutes, run `berth health` there."
+		}
+	}
 	if len(q.unhealthy) > 0 {
 		p.Nodes, p.Why = q.unhealthy, "these servers do not keep up: "+Names(q.unhealthy)
 		p.Remedy = "Check their disks and network. `berth operator autopilot state` shows the lag."

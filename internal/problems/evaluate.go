@@ -21,6 +21,7 @@ type Facts struct {
 	Reports    map[string]*Report          // by node
 	Rules      choice.Rules                // of the DNS of Self
 	Unheard    []string                    // without a leader: the hosts that respond, but do not tell Self their instances
+	Voters     []string                    // without a leader: their IDs; nil if no server tells them
 	Failovers  map[string]choice.Situation // by lower-case service, as Self sees them
 	Now        time.Time
 }

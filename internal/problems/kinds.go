@@ -277,6 +277,9 @@ var (
 		what: "An agent of $datacenter reaches no leader, although gossip shows most servers alive",
 		remedy: "Check that the servers run, and that all agents reach their port (ports.server, 8300 by default). " +
 			"Run `berth health` on each server."})
+	kindVoteless = declare("no-leader/vote", row{severity: Critical,
+		what:   "Datacenter $datacenter has no leader: too few of the running servers have a vote",
+		remedy: "Start the servers that are down: only a leader can give a server its vote. " + SilentServers + " on a server that has a vote."})
 	kindUnwritable = declare("no-leader/disk", row{severity: Critical,
 		what:   "Datacenter $datacenter has no leader: a server's disk is full or read-only",
 		remedy: UnwritableRemedy})

@@ -45,6 +45,7 @@ type Cluster interface {
 	// Choices returns Facts.Rules and Facts.Failovers.
 	Choices(context.Context) (choice.Rules, map[string]choice.Situation)
 	Unheard() []string
+	Voters(context.Context) []string
 	// HasRoster reports whether the cluster knows which hosts to expect.
 	HasRoster() bool
 	// Accepts reports whether a member's gossip port accepts a connection. It has a time limit of its own.
@@ -145,7 +146,7 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 		facts.Autopilot, others = &health, m.reporters(facts.Members)
 		facts.Findings = m.cluster.LeaderFindings()
 	} else {
-		facts.Unheard = m.cluster.Unheard()
+		facts.Unheard, facts.Voters = m.cluster.Unheard(), m.cluster.Voters(context.WithoutCancel(ctx))
 		facts.Findings = slices.DeleteFunc(m.cluster.LeaderFindings(), func(f Finding) bool { return !isFork(f) })
 	}
 	nodes := append([]string{m.node}, others...)

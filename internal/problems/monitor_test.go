@@ -29,8 +29,9 @@ func (*countedCluster) Unheard() []string { return nil }
 func (*countedCluster) Choices(context.Context) (_ choice.Rules, _ map[string]choice.Situation) {
 	return
 }
-func (*countedCluster) LeaderFindings() []Finding   { return nil }
-func (*countedCluster) Members(bool) []berth.Member { return nil }
+func (*countedCluster) Voters(context.Context) []string { return nil }
+func (*countedCluster) LeaderFindings() []Finding       { return nil }
+func (*countedCluster) Members(bool) []berth.Member     { return nil }
 
 func (*countedCluster) AutopilotHealth() (berth.AutopilotHealth, error) {
 	return berth.AutopilotHealth{Healthy: true}, nil

@@ -17,6 +17,7 @@ type Status struct {
 	CommitIndex uint64         // 0 from servers of 0.1.0
 	Lag         *time.Duration // nil from servers of 0.1.0
 	Now         int64          // its wall clock in Unix nanoseconds; 0 from servers before 0.3.0
+	Voters      []string       // IDs; nil from servers up to 0.5.0
 }
 
 func (s Status) leads() bool { return s.LastContact == 0 }
