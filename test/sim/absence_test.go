@@ -6,7 +6,10 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/join/clusterid"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/memnet"
+	"berth/internal/testkit/testutil"
 )
 
 // earlyReap stands in for the 72 hours of reconnect_timeout.
@@ -90,4 +93,24 @@ func TestProgress_ReapedServerCompletesAMajority(t *testing.T) {
 			simulate(t, plan{reapAfter: earlyReap, steps: []step{{operation: operation{t.Name(), voters(3), run}}}})
 		})
 	}
+}
+
+// This is doctor's last remedy for a server that runs without a vote.
+func TestRecover_BesideAServerWithoutAVote(t *testing.T) {
+	run := func(s scene) {
+		survivor := s.dc.leader()
+		others, before := except(s.dc.servers(), survivor), survivor.history()
+		back := switchedOff(s, others[0])
+		s.sleep(15 * time.Second)
+		testutil.NoError(s.t, survivor.RaftRemovePeer(s.t.Context(), others[0].ID(), ""))
+		up := switchedOff(s, others[1])
+		back()
+		s.recoverAt(survivor, recovery.Continue, func(now recovery.Survey) bool {
+			return clusterid.Supersedes(now.Self().Cluster, before)
+		})
+		up()
+		s.followDoctor(s.dc, survivor)
+		s.startLoad(s.dc)
+	}
+	simulate(t, plan{steps: []step{{operation: operation{t.Name(), beforeDisaster(3), run}}}})
 }
