@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -256,4 +257,15 @@ func (l *Live) doubtServer(addr string) {
 			l.hosts.Doubt(srv.Name)
 		}
 	}
+}
+
+// pathOverdue takes the names of the hosts that an agent misses, and returns those that the leader misses too.
+const pathOverdue = "/internal/store/overdue"
+
+func (l *Live) leads() bool { return l.store.cfg.Server && l.store.Leader() == l.store.self.Addr }
+
+func (l *Live) askLeader(ctx context.Context, overdue []string) (agreed []string) {
+	// Releases up to 0.5.0 lack the path. Without a response, gossip decides alone.
+	_ = l.store.rpc.CallJSON(ctx, http.MethodPost, l.store.Leader(), pathOverdue, overdue, &agreed, time.Second)
+	return agreed
 }

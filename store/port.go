@@ -242,3 +242,12 @@ func (p localPeer) serveProgress(w http.ResponseWriter, r *http.Request) {
 	voters := consensus.Voters(operations{p.server}.members())
 	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local(), Voters: voters})
 }
+
+func (p localPeer) serveOverdue(w http.ResponseWriter, r *http.Request) {
+	var overdue []string
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&overdue); err != nil {
+		http.Error(w, "the list of hosts cannot be read", http.StatusBadRequest)
+		return
+	}
+	rpc.WriteJSON(w, p.agree(overdue))
+}
