@@ -154,7 +154,7 @@ func (d *members) reconcile(ctx context.Context, m berth.Member) error {
 	case berth.MemberFailed:
 		return d.nodeFailed(ctx, m.Name)
 	case berth.MemberNone:
-		return d.reap(ctx, m.Name)
+		return d.nodeLeft(ctx, m)
 	case berth.MemberLeft:
 		if m.Name == d.Self.Node {
 			return nil // a server that leaves is deregistered by the next leader

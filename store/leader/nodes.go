@@ -206,6 +206,9 @@ func (d *members) nodeLeft(ctx context.Context, m berth.Member) error {
 	if id := m.Tags["id"]; id != "" && have.Node.ID != "" && have.Node.ID != id {
 		return nil // the name belongs to another agent by now
 	}
+	if m.Status == berth.MemberNone {
+		return d.reap(ctx, m.Name)
+	}
 	d.Log.Info("member left, deregistering its node", "member", m.Name)
 	return d.write(ctx, berth.CatalogOp{Deregister: &berth.Deregistration{Node: m.Name}})
 }
