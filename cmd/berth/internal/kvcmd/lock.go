@@ -19,7 +19,8 @@ var lockSpecs = []cli.Spec{{
 	Name: "lock", Args: "PREFIX COMMAND...", Synopsis: "Run a command while holding a lock",
 	Literal: cli.AlwaysLiteral,
 	Help: "The lock is below PREFIX in the key/value store. When it is lost, or cannot be renewed\n" +
-		"for 9 s, the command and its children get SIGTERM, and SIGKILL 5 s later.",
+		"for 9 s, the command and its children get SIGTERM, and SIGKILL 5 s later. So by default\n" +
+		"a holder rides out an outage of 7 s. With -monitor-retry N, it rides out N seconds.",
 	New: func() cli.Action { return new(lockCommand) },
 }}
 
@@ -38,7 +39,7 @@ func (c *lockCommand) Flags(f *cli.FlagSet) {
 	f.DurationVar(&c.timeout, "timeout", 0, "give up after this time; 0 is never")
 	f.DurationVar(&c.try, "try", 0, "old name of -timeout")
 	f.IntVar(&c.retry, "monitor-retry", 0,
-		"failed requests in a row after which the lock counts as lost; unless given, only the time counts")
+		"retries, a second apart, before the lock counts as lost; unless given, an outage may last 7 s")
 	f.BoolVar(&c.childStatus, "child-exit-code", false, "exit with 2 when the command fails")
 	f.BoolVar(&c.passStdin, "pass-stdin", false, "pass standard input to the command")
 	f.BoolVar(&c.shell, "shell", true, "run the command with /bin/sh")

@@ -45,7 +45,7 @@ func (l *Lock) Acquire(ctx context.Context) (deadline time.Time, err error) {
 
 // attempt renews or replaces the session, and then tries the lock.
 func (l *Lock) attempt(ctx context.Context) (held bool, next uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, l.cfg.lease())
+	ctx, cancel := context.WithTimeout(ctx, min(l.cfg.lease(), maxDelay))
 	defer cancel()
 	if err = l.cfg.Agent.Session().Renew(ctx, l.session); client.HasStatus(err, http.StatusNotFound) {
 		err = l.createSession(ctx)

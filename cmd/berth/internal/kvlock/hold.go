@@ -61,7 +61,7 @@ func (l *Lock) keepRenewing(ctx context.Context, results chan<- renewal) {
 	for backoff.Sleep(ctx, interval) == nil {
 		requests.Go(func() {
 			deadline := time.Now().Add(l.cfg.patience())
-			ctx, cancel := context.WithDeadline(ctx, deadline)
+			ctx, cancel := context.WithTimeout(ctx, min(l.cfg.patience(), maxDelay))
 			defer cancel()
 			select {
 			case results <- renewal{deadline, l.renew(ctx)}:

@@ -5,13 +5,14 @@
 // renewal alone proves too little, because a deposed leader may have answered it.
 //
 // The session does not expire within the lease. It can still be ended, as when gossip marks its node failed. Its lock delay
-// then keeps successors out for the length of a lease.
+// then keeps successors out for the length of a lease. Servers cap that delay, so claim adds the rest of a longer lease.
 package kvlock
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"path"
 	"strings"
@@ -24,7 +25,7 @@ import (
 
 const (
 	minLease = 15 * time.Second
-	maxLease = time.Minute // servers cap lock delays at this
+	maxDelay = time.Minute // servers cap lock delays at this
 
 	interval     = time.Second // between a holder's renewals, and after a failed request
 	releaseLimit = 10 * time.Second
@@ -47,13 +48,13 @@ type Config struct {
 	OnOutage func(error)
 }
 
-// lease is the session's TTL and lock delay. It leaves time for the retries, and a renewal before and after them.
+// lease is the session's TTL. It leaves time for the retries, and a renewal before and after them.
 func (c Config) lease() time.Duration {
 	if c.Retries == nil {
 		return minLease
 	}
-	retries := time.Duration(min(*c.Retries, int(maxLease/interval)))
-	return min(max((retries+2)*interval+c.StopTime, minLease), maxLease)
+	retries := time.Duration(min(max(*c.Retries, 0), math.MaxInt32))
+	return max((retries+2)*interval+c.StopTime, minLease)
 }
 
 // patience is the time from the start of a lease to the holder's deadline.
@@ -96,11 +97,11 @@ type Lock struct {
 // Open creates a session for the lock. Close ends it.
 func Open(ctx context.Context, cfg Config) (*Lock, error) {
 	key := strings.TrimPrefix(path.Join(cfg.Prefix, lockKey), "/") // cleaned as by Consul's client
-	l := &Lock{cfg: cfg, recipe: mutex{cfg.Agent.KV(), key}}
+	l := &Lock{cfg: cfg, recipe: mutex{cfg, cfg.Agent.KV(), key}}
 	if cfg.Limit > 1 {
-		l.recipe = semaphore{cfg.Agent.KV(), strings.TrimSuffix(key, lockKey), cfg.Limit}
+		l.recipe = semaphore{cfg, cfg.Agent.KV(), strings.TrimSuffix(key, lockKey)}
 	}
-	ctx, cancel := context.WithTimeout(ctx, cfg.lease())
+	ctx, cancel := context.WithTimeout(ctx, min(cfg.lease(), maxDelay))
 	defer cancel()
 	if err := l.createSession(ctx); err != nil {
 		return nil, err
@@ -109,11 +110,13 @@ func Open(ctx context.Context, cfg Config) (*Lock, error) {
 }
 
 func (l *Lock) createSession(ctx context.Context) error {
-	lease := l.cfg.lease().String()
-	o := client.SessionOptions{Name: l.cfg.Name, TTL: lease, LockDelay: lease}
-	if l.cfg.Limit > 1 {
-		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind
-		o.NodeChecks = []string{}        // other programs take a slot without waiting for the lock delay
+	lease := l.cfg.lease()
+	o := client.SessionOptions{Name: l.cfg.Name, TTL: ttl(lease), LockDelay: min(lease, maxDelay).String()}
+	if l.cfg.Limit > 1 && lease <= maxDelay {
+		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind, unless that has a note
+	}
+	if l.cfg.Limit > 1 || lease > minLease {
+		o.NodeChecks = []string{} // gossip must not cut retries short, or free a slot, which other programs take without delay
 	}
 	id, err := l.cfg.Agent.Session().Create(ctx, o)
 	if err != nil {

@@ -3,6 +3,7 @@ package kvlock_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -157,12 +158,12 @@ func TestHolder_CountsFromTheStartOfARenewal(t *testing.T) {
 }
 
 func TestHolder_EndsBeforeItsSuccessorIfItsNodeIsRemoved(t *testing.T) {
-	for name, retries := range map[string]*int{"default": nil, "many retries": new(1000)} {
-		eachKind(t, name, func(c *contest) {
+	for within, retries := range map[time.Duration]*int{21: nil, 66: new(52), 135: new(53), 325: new(300)} {
+		eachKind(t, (within * time.Second).String(), func(c *contest) {
 			holder, waiter := c.start("a", retries), c.start("b", nil)
 			holder.agent(hangs)
 			c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "a"}})
-			c.after(66*time.Second, waiter, "holds")
+			c.after(within*time.Second, waiter, "holds")
 		})
 	}
 }
@@ -192,7 +193,7 @@ func TestHolder_RidesOutARestart(t *testing.T) {
 }
 
 func TestHolder_RetriesAsOftenAsAsked(t *testing.T) {
-	for _, retries := range []int{1, 30} {
+	for _, retries := range []int{1, 30, 120} {
 		eachKind(t, fmt.Sprint(retries), func(c *contest) {
 			holder := c.start("a", &retries)
 			holder.agent(isDown)
@@ -200,6 +201,39 @@ func TestHolder_RetriesAsOftenAsAsked(t *testing.T) {
 			c.after(time.Second, holder, "stops")
 		})
 	}
+}
+
+func TestHolder_RidesOutItsRetriesWhileItsHostIsFailed(t *testing.T) {
+	for _, retries := range []int{8, 30, 120, 86392, 86393, math.MaxInt} {
+		eachKind(t, fmt.Sprint(retries), func(c *contest) {
+			holder, waiter := c.start("a", &retries), c.start("b", nil)
+			holder.agent(hangs)
+			c.setHealth("a", berth.StatusCritical)
+			time.Sleep(time.Duration(min(retries, 200)) * time.Second)
+			holder.agent(works)
+			c.after(time.Minute, holder, "holds")
+			holder.stop()
+			c.after(0, waiter, "holds")
+		})
+	}
+}
+
+func TestLongLease_EndsWithoutALastingWaiter(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		c.start("a", new(120)).agent(isDown)
+		time.Sleep(200 * time.Second)
+		c.start("b", nil).stop()
+		time.Sleep(70 * time.Second)
+		c.after(0, c.start("c", nil), "holds")
+	})
+}
+
+func TestLongLease_EndsWhenItsHolderHearsOfTheLoss(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		_, waiter := c.start("a", new(1000)), c.start("b", nil)
+		c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "a"}})
+		c.after(66*time.Second, waiter, "holds")
+	})
 }
 
 func TestHolder_ReleasesAfterARestart(t *testing.T) {

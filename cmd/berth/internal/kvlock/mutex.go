@@ -9,6 +9,7 @@ import (
 
 // mutex is the recipe for one holder, whose session acquires the key.
 type mutex struct {
+	cfg Config
 	kv  client.KV
 	key string
 }
@@ -24,7 +25,7 @@ func (m mutex) try(ctx context.Context, session string) (bool, uint64, error) {
 	case entries[0].Session != "":
 		return entries[0].Session == session, next, nil
 	}
-	held, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: apitypes.MutexFlag, Acquire: session})
+	held, err := m.cfg.claim(ctx, m.key, apitypes.MutexFlag, session)
 	return held, next, err
 }
 
@@ -34,11 +35,15 @@ func (m mutex) holds(ctx context.Context, session string, index uint64) (bool, u
 }
 
 func (m mutex) release(ctx context.Context, session string) error {
-	if ok, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: apitypes.MutexFlag, Release: session}); !ok {
+	released, err := m.kv.Put(ctx, m.key, nil, client.PutOptions{Flags: apitypes.MutexFlag, Release: session})
+	if err != nil {
 		return err
 	}
 	entries, _, err := m.kv.Wait(ctx, m.key, false, 0)
-	if len(entries) > 0 && entries[0].Session == "" {
+	if len(entries) == 0 || entries[0].Session != "" {
+		return err
+	}
+	if noted, _ := readNote(entries[0].Value); noted == session || released && noted == "" {
 		_, err = m.kv.Delete(ctx, m.key, client.DeleteOptions{CAS: &entries[0].ModifyIndex})
 	}
 	return err

@@ -13,9 +13,9 @@ import (
 // semaphore is the recipe for several holders. Each contender acquires a key that is named after its session, which shows
 // that it is alive. The key lockKey lists the holders.
 type semaphore struct {
-	kv    client.KV
-	dir   string // empty, or with a slash at its end
-	limit int
+	cfg Config
+	kv  client.KV
+	dir string // empty, or with a slash at its end
 }
 
 // slots is a semaphore as it was read. The exported fields are the value of lockKey.
@@ -35,16 +35,16 @@ func (s semaphore) try(ctx context.Context, session string) (bool, uint64, error
 	if err != nil || now.heldBy(session) {
 		return err == nil, 0, err
 	}
-	if now.Limit != s.limit {
-		return false, 0, conflictError(fmt.Sprintf("the semaphore has the limit %d, not %d", now.Limit, s.limit))
+	if now.Limit != s.cfg.Limit {
+		return false, 0, conflictError(fmt.Sprintf("the semaphore has the limit %d, not %d", now.Limit, s.cfg.Limit))
 	}
 	if !now.alive[session] {
-		if ok, err := s.acquireKey(ctx, session, session); !ok {
+		if ok, err := s.cfg.claim(ctx, s.dir+session, apitypes.SemaphoreFlag, session); !ok {
 			return false, now.next, err
 		}
 	}
 	delete(now.Holders, session)
-	if err := s.prune(ctx, now, session); err != nil || len(now.Holders) >= s.limit {
+	if err := s.prune(ctx, now, session); err != nil || len(now.Holders) >= s.cfg.Limit {
 		return false, now.next, err
 	}
 	now.Holders[session] = true
@@ -104,14 +104,10 @@ func (s semaphore) lockDelayOver(ctx context.Context, holder, session string) (b
 	if holder == "" || strings.ContainsAny(holder, "./") { // not a session, so its key would not be a contender's
 		return true, nil
 	}
-	if ok, err := s.acquireKey(ctx, holder, session); !ok {
+	if ok, err := s.cfg.claim(ctx, s.dir+holder, apitypes.SemaphoreFlag, session); !ok {
 		return false, err
 	}
 	return s.kv.Delete(ctx, s.dir+holder, client.DeleteOptions{})
-}
-
-func (s semaphore) acquireKey(ctx context.Context, contender, session string) (bool, error) {
-	return s.kv.Put(ctx, s.dir+contender, nil, client.PutOptions{Flags: apitypes.SemaphoreFlag, Acquire: session})
 }
 
 func (s semaphore) read(ctx context.Context, index uint64) (slots, error) {
@@ -119,7 +115,7 @@ func (s semaphore) read(ctx context.Context, index uint64) (slots, error) {
 	if err != nil {
 		return slots{}, err
 	}
-	now := slots{Limit: s.limit, alive: map[string]bool{}, next: next}
+	now := slots{Limit: s.cfg.Limit, alive: map[string]bool{}, next: next}
 	for _, kv := range entries {
 		switch {
 		case kv.Key == s.dir+lockKey:

@@ -73,6 +73,9 @@ func (s *servers) create(node string, r *http.Request) (_ any, err error) {
 	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
 		return nil, err
 	}
+	if ttl, _ := time.ParseDuration(asked.TTL); ttl != 0 && (ttl < 10*time.Second || ttl > 24*time.Hour) {
+		return nil, fmt.Errorf("invalid TTL %v", ttl)
+	}
 	x := &berth.Session{ID: berth.NewUUID(), Node: node, TTL: asked.TTL, Behavior: asked.Behavior,
 		NodeChecks: asked.NodeChecks, LockDelay: int64(*asked.LockDelay)}
 	s.write(func(tx *state.Tx, now int64) { err = tx.SessionCreate(s.index, now, x) })
@@ -90,8 +93,9 @@ func (s *servers) renew(id string) bool {
 	if timer := s.timers[id]; timer != nil {
 		timer.Stop()
 	}
-	ttl, _ := time.ParseDuration(x.TTL)
-	s.timers[id] = time.AfterFunc(ttl, func() { s.destroy(id) })
+	if ttl, _ := time.ParseDuration(x.TTL); ttl > 0 {
+		s.timers[id] = time.AfterFunc(ttl, func() { s.destroy(id) })
+	}
 	return true
 }
 
