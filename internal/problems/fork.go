@@ -8,6 +8,10 @@ import (
 // Conflict is the What of a finding about servers that belong to several clusters.
 const Conflict = "cluster conflict"
 
+// ExportRemedy is that of KindExportPending.
+const ExportRemedy = "Keep that directory, make space there and in /tmp or TMPDIR, and run `berth init -join TOKEN -server` on " +
+	"that host. \"What is saved\" in docs/recovery.md has more."
+
 // Apart has the hosts on the other side of a fork.
 type Apart struct{ Nodes []string }
 

@@ -97,6 +97,9 @@ var (
 			"diverged\" in docs/recovery.md describes, then remove that directory.",
 		openWhile: "a server has [given up committed writes](recovery.md#a-server-has-set-writes-aside) that the leader " +
 			"lacks"})
+	KindExportPending = declare("export-pending", row{severity: Warning, remedy: ExportRemedy,
+		what:      "The former data of $node is not exported",
+		openWhile: "the [export](recovery.md#what-is-saved) of a server's former data has failed or was interrupted"})
 	KindReadOnly = declare("read-only", row{severity: Critical, unhealthy: true, public: true,
 		what:      "The server $node only answers from its files",
 		openWhile: "a server's `data_dir` is on a read-only file system"})

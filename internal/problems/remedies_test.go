@@ -8,7 +8,7 @@ import (
 
 // berth cannot tell a host that is lost from one that is cut off, so such a command is left to an operator who knows.
 func TestKinds_NoRemedyMovesDataOnSilence(t *testing.T) {
-	observed := map[Kind]string{KindSecondCluster: "a TLS alert", KindWANKey: "a message with another key"}
+	observed := map[Kind]string{KindSecondCluster: "a TLS alert", KindWANKey: "a message with another key", KindExportPending: "a file"}
 	movesData := regexp.MustCompile("`berth (recover|remove|init|leave|force-leave|snapshot restore)")
 	for k, r := range table {
 		at := movesData.FindStringIndex(r.remedy)

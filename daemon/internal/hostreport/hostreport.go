@@ -8,7 +8,10 @@ package hostreport
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +26,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/join/recovery"
 	"berth/internal/lookups"
 	"berth/internal/problems"
 	"berth/internal/signal"
@@ -123,6 +127,13 @@ func (h *Reporter) diskFindings() (list []problems.Finding) {
 	}
 	if err := h.Backups.Failure(); list == nil || !errors.Is(err, syscall.ENOSPC) { // a full disk is reported once
 		list = append(list, problems.KindBackupFailed.If(err)...)
+	}
+	aside, _ := fs.Glob(os.DirFS(h.Options.Node.DataDir), "before-*") // the agent may not list what is in them
+	for _, name := range aside {
+		dir := filepath.Join(h.Options.Node.DataDir, name)
+		if mark, err := os.Stat(filepath.Join(dir, recovery.PendingFile)); err == nil && time.Since(mark.ModTime()) >= recovery.ExportTime {
+			return append(list, problems.Finding{Kind: problems.KindExportPending, Why: "it is only in " + dir})
+		}
 	}
 	return list
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"berth/internal/join/clusterid"
 	"berth/internal/text/plain"
@@ -71,6 +72,9 @@ type Salvage struct {
 	Writes Writes
 	Files  map[string][]byte // by name; none that would be empty
 }
+
+// PendingFile marks raft files that await their export. One that is older than ExportTime is a problem.
+const PendingFile, ExportTime = "pending-export.json", 5 * time.Minute
 
 // The files of a Salvage.
 const (

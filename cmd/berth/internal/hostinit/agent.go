@@ -143,7 +143,9 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 	p.file = h.enrolledFile(p) + confFile(clusterComment(t))
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
-		h.salvage()
+		if failed := h.salvage(); failed != nil { // the agent starts all the same
+			h.say("Warning: %v", failed)
+		}
 	}
 	return err
 }

@@ -72,7 +72,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 		return Result{}, t.rollBack(ctx, err)
 	}
 	if p.data != nil && p.data.clean {
-		if kept := p.data.keep(h.dataDir); kept != "" && h.hadSecrets() {
+		if kept := p.data.keep(h.dataDir); kept != "" && h.hadSecrets() && p.data.next == nil {
 			h.say("This host was a berth server before, and its old data is now in %s. "+
 				"That directory may contain keys and tokens: delete it unless you need those.", kept)
 		}

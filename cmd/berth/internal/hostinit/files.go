@@ -15,9 +15,11 @@ import (
 // owner is the user and group of the agent.
 type owner struct{ uid, gid int }
 
+var self = owner{os.Geteuid(), os.Getegid()}
+
 // findOwner takes the owner of the data directory, else the package's user, else this process's.
 func findOwner(dataDir, confDir string) owner {
-	o := owner{os.Geteuid(), os.Getegid()}
+	o := self
 	var data, conf syscall.Stat_t
 	if syscall.Stat(dataDir, &data) == nil {
 		o = owner{int(data.Uid), int(data.Gid)}
@@ -74,12 +76,12 @@ func (o owner) writeConfig(path, text string) error {
 	return disk.Commit(f, path, errors.Join(err, o.give(f, uid), f.Chmod(mode)))
 }
 
-// create writes a new file that only the agent reads.
+// create writes a new file that only o reads.
 func (o owner) create(root *os.Root, name string, content []byte) error {
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	_, err = f.Write(content)
-	return errors.Join(err, o.give(f, o.uid), f.Sync(), f.Close(), disk.SyncDir(root.Name()))
+	return errors.Join(err, o.give(f, o.uid), f.Sync(), f.Close(), disk.SyncDir(filepath.Dir(f.Name())))
 }

@@ -36,8 +36,9 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 		return Result{}, err
 	}
 	result, err := h.carryOut(ctx, p)
+	var unexported error
 	if err == nil && !h.DryRun {
-		h.salvage()
+		unexported = h.salvage()
 	}
 	result.Invites = p.cluster == ""
 	switch {
@@ -65,7 +66,7 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 			p.cfg.Node.Name, role, p.cfg.Addrs.Advertise)
 		h.noteExposure(p.cfg)
 	}
-	return result, err
+	return result, cmp.Or(err, unexported)
 }
 
 // inRaft reports whether this host is a server that has not left its cluster, as far as it knows.

@@ -5,26 +5,25 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"os"
 	"path"
 	"path/filepath"
+	"time"
 
 	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/store"
 )
 
-// pendingFile lies beside raft files that were moved aside, until their export has been named. So the next run finishes the
-// export of one that was killed.
-const (
-	pendingFile    = "pending-export.json"
-	pendingVersion = 1
-)
+// pendingVersion is that of the mark with which the next run finishes the export of one that has failed or was killed.
+const pendingVersion = 1
 
 type pendingExport struct {
 	Version uint64
@@ -59,49 +58,52 @@ func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes re
 	return found.Writes, err
 }
 
-// readRaft works on a copy outside the data directory, because root follows no path that the agent's user controls.
+// readRaft works on a copy. Root keeps it outside the data directory, because it follows no path that another user controls.
 func (h *host) readRaft(root *os.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
 	raft, err := fs.Sub(root.FS(), path.Join(dir, datadir.Raft.Name))
 	if err != nil {
 		return recovery.Salvage{}, err
 	}
 	cfg := h.cfg.Store
-	cfg.DataDir = h.confDir
+	if cfg.DataDir = h.dataDir; h.owner.uid != os.Geteuid() {
+		cfg.DataDir = os.TempDir()
+	}
 	return store.Salvage(cfg, raft, next)
 }
 
-// markPending precedes the move of the raft files into dir.
+// markPending precedes the move of the raft files into dir. The agent's user may look for the mark.
 func markPending(root *os.Root, dir string, next recovery.Baseline) error {
 	text, _ := json.Marshal(pendingExport{pendingVersion, next}) // strings and numbers
-	return errors.Join(root.MkdirAll(dir, 0o700), root.WriteFile(path.Join(dir, pendingFile), text, 0o600))
+	return errors.Join(root.MkdirAll(dir, 0o700), root.Chmod(dir, 0o711), self.create(root, path.Join(dir, recovery.PendingFile), text))
 }
 
 func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 	var pending pendingExport
-	text, err := fs.ReadFile(files, path.Join(dir, pendingFile))
+	text, err := fs.ReadFile(files, path.Join(dir, recovery.PendingFile))
 	if err == nil {
 		err = json.Unmarshal(text, &pending)
 	}
-	return pending.Baseline, cmp.Or(err, format.Check(pendingFile, pending.Version, pendingVersion))
+	return pending.Baseline, cmp.Or(err, format.Check(recovery.PendingFile, pending.Version, pendingVersion))
 }
 
 // salvage exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
-func (h *host) salvage() {
+func (h *host) salvage() (failed error) {
 	root, err := os.OpenRoot(h.dataDir)
 	if err != nil { // then nothing was moved
-		return
+		return nil
 	}
 	defer func() { _ = root.Close() }()
-	marks, _ := fs.Glob(root.FS(), "before-*/"+pendingFile) // the pattern is valid
+	marks, _ := fs.Glob(root.FS(), "before-*/"+recovery.PendingFile) // the pattern is valid
 	for _, mark := range marks {
 		if err := h.export(root, path.Dir(mark)); err != nil {
-			h.say("Warning: the keys in %s could not be exported: %v. Keep that directory. The next `berth init -join` tries "+
-				"again, and \"A server has set writes aside\" in docs/recovery.md has another way.",
-				filepath.Join(h.dataDir, path.Dir(mark)), err)
+			_ = root.Chtimes(mark, time.Time{}, time.Now().Add(-recovery.ExportTime)) // else doctor reports it later
+			failed = errors.Join(failed, fmt.Errorf("this server's former data in %s is not exported: %w. %s",
+				filepath.Join(h.dataDir, path.Dir(mark)), err, problems.ExportRemedy))
 			continue
 		}
 		_ = root.Remove(mark) // else the next run repeats the export
 	}
+	return failed
 }
 
 func (h *host) export(root *os.Root, dir string) error {
@@ -118,10 +120,13 @@ func (h *host) export(root *os.Root, dir string) error {
 	}
 	for _, file := range exports(next) {
 		if content := saved.Files[file.name]; content != nil {
-			if err := root.WriteFile(path.Join(dir, file.name), content, 0o600); err != nil {
+			name := path.Join(dir, file.name)
+			_ = root.Remove(name) // of an earlier attempt
+			if err := self.create(root, name, content); err != nil {
+				_ = root.Remove(name) // it is incomplete
 				return err
 			}
-			h.say("%s%s", file.intro, plain.Shell(filepath.Join(h.dataDir, dir, file.name)))
+			h.say("%s%s", file.intro, plain.Shell(filepath.Join(h.dataDir, name)))
 		}
 	}
 	return nil
@@ -141,6 +146,6 @@ func exports(next recovery.Baseline) []exportFile {
 		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
 			"server's values in their place, review the file and run:" + command},
 		{recovery.AllKeysFile, "\nAll its former keys are in "},
-		{recovery.SnapshotFile, "A snapshot of all its former data is "},
+		{recovery.SnapshotFile, "These files contain secrets, so remove them when you are done. A snapshot of all its former data is "},
 	}
 }

@@ -16,6 +16,6 @@ func TestReadPending(t *testing.T) {
 	testutil.NoError(t, err)
 	rows := recovery.Inventory{"3q2+7wAAAAAA": {Hash: "yv66vgAAAAAA", Index: 57}, "AAAAAAAAAAAA": {Index: 58}}
 	testutil.Equal(t, got, recovery.Baseline{Since: 41, Rows: rows})
-	_, err = readPending(fstest.MapFS{pendingFile: {Data: []byte(`{"Version":2}`)}}, ".")
+	_, err = readPending(fstest.MapFS{recovery.PendingFile: {Data: []byte(`{"Version":2}`)}}, ".")
 	testutil.Equal(t, errors.Is(err, format.ErrNewer), true)
 }

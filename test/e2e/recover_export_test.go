@@ -1,0 +1,42 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+// forked returns two servers that have each recovered their cluster, after a script has run in it.
+func forked(t *testing.T, before string) (a, b *machine) {
+	t.Parallel()
+	hosts, _ := initServers(t, 2, func(*machine) {})
+	a, b = hosts[0], hosts[1]
+	a.sh(before + "\nberth kv put ready yes")
+	b.await("berth kv get -stale ready", "yes")
+	defer b.cut()()
+	a.sh("berth recover -yes")
+	b.sh("berth recover -yes")
+	return a, b
+}
+
+func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
+	a, b := forked(t, "")
+	b.sh(`head -c 300000 /dev/urandom | berth kv put only -
+		mkdir /run/small; mount -t tmpfs -o size=64k tmpfs /run/small
+		cp -a /etc/berth /run/conf; mount -t tmpfs -o size=64k tmpfs /etc/berth; cp -a /run/conf/. /etc/berth`)
+	line := a.serverLine()
+	out, err := b.try("export TMPDIR=/run/small; " + line)
+	if err == nil || strings.Contains(out, "delete it") || !strings.Contains(out, "no space left") {
+		t.Fatalf("got %v after:\n%s", err, out)
+	}
+	a.await("berth doctor || true", "former data of b is not exported")
+
+	b.sh("mount -o remount,size=$(($(df --output=used /var/lib | tail -1) + 100))k /var/lib")
+	b.refuses(line, "new-keys.json: no space left")
+	b.sh("test ! -e /var/lib/berth/before-*/new-keys.json; mount -o remount,size=4g /var/lib")
+
+	b.importsFrom(b.sh(line))
+	a.sh("berth kv get only >/dev/null")
+	a.await("berth doctor | grep -c exported || true", "^0")
+}
