@@ -51,6 +51,12 @@ type Inventory map[string]Row
 type Row struct {
 	Hash  string `json:"H,omitempty"` // "" if it was deleted
 	Index uint64 `json:"I"`           // of its last change
+
+	// 0.5.0 leaves these out.
+	Kind    string `json:"T,omitempty"`
+	Key     string `json:"K,omitempty"` // unique within the kind
+	Name    string `json:"N,omitempty"` // for people, if the key is an ID
+	Created uint64 `json:"C,omitempty"`
 }
 
 // Baseline is the cluster with which a server's data is compared.
