@@ -10,8 +10,11 @@ import (
 // forked returns two servers that have each recovered their cluster, after a script has run in it.
 func forked(t *testing.T, before string) (a, b *machine) {
 	t.Parallel()
-	hosts, _ := initServers(t, 2, func(*machine) {})
+	hosts := packagedHosts(t, 3)
 	a, b = hosts[0], hosts[1]
+	join := a.initCluster("")
+	b.sh(join + " -server")
+	hosts[2].sh(join + " -datacenter dc2") // for failovers
 	a.sh(before + "\nberth kv put ready yes")
 	b.await("berth kv get -stale ready", "yes")
 	defer b.cut()()

@@ -84,16 +84,18 @@ func (s scene) recoverByMistake() {
 // fork has all sides take writes until they are one cluster again. The final audit then misses any that the files lacked.
 func (s scene) fork(mistake func(scene) []*host, undo bool) {
 	s.agreement.stopped = true
+	deleted := s.planDeletions()
 	stopWriting := s.writeEverywhere()
 	recovered := mistake(s)
 	s.endFaults()
 	s.sleep(between(s.rnd, time.Second, 30*time.Second))
+	s.deleteEverywhere(deleted)
 	s.dc.Heal()
 	keep := pick(s.rnd, recovered)
 	if undo {
 		keep = pick(s.rnd, except(s.dc.servers(), recovered...))
 	}
-	saved := s.resolveFork(keep)
+	saved := s.resolveFork(keep, deleted)
 	s.followDoctor(s.dc, keep)
 	stopWriting()
 	for _, kv := range saved {
@@ -226,7 +228,7 @@ func (s scene) named(list string) []*host {
 
 // resolveFork follows the remedy that any side prints for keeping that of one host. It returns the keys in the files that
 // the joins have named.
-func (s scene) resolveFork(keep *host) (saved []apitypes.ExportedKey) {
+func (s scene) resolveFork(keep *host, deleted deletions) (saved []apitypes.ExportedKey) {
 	for round := 0; len(s.apartFrom(keep)) > 0; round++ {
 		if round == 4 {
 			s.t.Fatalf("the remedies leave %v apart", s.apartFrom(keep))
@@ -247,12 +249,12 @@ func (s scene) resolveFork(keep *host) (saved []apitypes.ExportedKey) {
 			}
 			return fmt.Errorf("no way to keep %s in: %s", keep, remedy)
 		})
-		saved = append(saved, s.followWayOut(way)...)
+		saved = append(saved, s.followWayOut(way, deleted)...)
 	}
 	return saved
 }
 
-func (s scene) followWayOut(way []string) (saved []apitypes.ExportedKey) {
+func (s scene) followWayOut(way []string, deleted deletions) (saved []apitypes.ExportedKey) {
 	s.note("doctor says: %s", way[0])
 	stopped := map[*host]func(){}
 	for _, h := range s.named(way[2]) {
@@ -274,6 +276,7 @@ func (s scene) followWayOut(way []string) (saved []apitypes.ExportedKey) {
 		}
 		found, err := store.Salvage(*h.config(), os.DirFS(filepath.Join(h.config().DataDir, "raft")), other)
 		testutil.NoError(s.t, err)
+		s.accountFor(deleted, h, other.Since, found)
 		if file := found.Files[recovery.NewKeysFile]; file != nil {
 			var keys []apitypes.ExportedKey
 			testutil.NoError(s.t, json.Unmarshal(file, &keys))

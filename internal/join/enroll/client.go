@@ -25,7 +25,7 @@ import (
 const (
 	dialTimeout = 3 * time.Second
 	callTimeout = 15 * time.Second
-	maxResponse = 32 << 20 // a roster lists all hosts
+	maxResponse = 128 << 20 // an inventory names all keys
 )
 
 // ErrRefused says that a server was reached, and that TLS with the token's keys failed.
@@ -58,7 +58,7 @@ func Certify(ctx context.Context, t jointoken.Token, host Request) (grant hostce
 	return grant, explain(ctx, t, err)
 }
 
-// Inventory returns hashes of the cluster's data. It is nil for a token that admits only clients, from servers before 0.5.0,
+// Inventory returns the names and hashes of the cluster's data. It is nil for a token that admits only clients, from servers before 0.5.0,
 // and above maxResponse.
 func Inventory(ctx context.Context, t jointoken.Token) (rows recovery.Inventory) {
 	_ = askInTurn(ctx, t, func(server netip.AddrPort) error { // the caller then compares by index alone

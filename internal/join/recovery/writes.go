@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,18 +30,23 @@ func (w Writes) String() string {
 
 func (c Count) String() string {
 	if c.N == 1 {
-		return "1 " + strings.TrimSuffix(strings.Replace(c.Kind, "ies", "y", 1), "s")
+		return "1 " + Singular(c.Kind)
 	}
 	return fmt.Sprintf("%d %s", c.N, c.Kind)
 }
 
-// With counts one more row.
-func (w Writes) With(kind string) Writes {
+// Singular is that of a kind.
+func Singular(kind string) string {
+	return strings.TrimSuffix(strings.Replace(kind, "ies", "y", 1), "s")
+}
+
+// With counts n more rows.
+func (w Writes) With(kind string, n int) Writes {
 	i := slices.IndexFunc(w, func(c Count) bool { return c.Kind == kind })
 	if i < 0 {
-		return append(w, Count{kind, 1})
+		return append(w, Count{kind, n})
 	}
-	w[i].N++
+	w[i].N += n
 	return w
 }
 
@@ -59,6 +65,9 @@ type Row struct {
 	Created uint64 `json:"C,omitempty"`
 }
 
+// Predates reports whether the row is known to have existed at an index.
+func (r Row) Predates(index uint64) bool { return cmp.Or(r.Created, r.Index) <= index }
+
 // Baseline is the cluster with which a server's data is compared.
 type Baseline struct {
 	Since uint64    // the last index that both have in common
@@ -76,6 +85,7 @@ func When(p clusterid.Point) string {
 // Salvage is a server's data in the forms that commands read.
 type Salvage struct {
 	Writes Writes
+	Report []string          // for each difference, a shell comment and the commands that repeat it
 	Files  map[string][]byte // by name; none that would be empty
 }
 
@@ -84,6 +94,7 @@ const PendingFile, ExportTime = "pending-export.json", 5 * time.Minute
 
 // The files of a Salvage.
 const (
+	ReportFile       = "differences.sh"
 	NewKeysFile      = "new-keys.json"      // changed on this side only
 	DisputedKeysFile = "disputed-keys.json" // the other side has changed them too, or may have deleted them
 	AllKeysFile      = "all-keys.json"

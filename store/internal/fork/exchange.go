@@ -16,6 +16,7 @@ import (
 	"berth/internal/join/jointoken"
 	"berth/internal/join/recovery"
 	"berth/store/internal/rpc"
+	"berth/store/internal/userdata"
 )
 
 // The sides of a fork may have different authorities, and then refuse each other's certificates. So they meet as guests,
@@ -39,20 +40,23 @@ type Server struct {
 	NoLeader   bool
 
 	// These are only for a server of a forked cluster.
-	Counted bool
-	Writes  recovery.Writes // since the two have parted
-	Hosts   []string        // alive in its gossip
+	Counted  bool
+	Writes   recovery.Writes // since the two have parted
+	Hosts    []string        // alive in its gossip
+	Census   userdata.Census // nil from 0.5.0
+	Complete bool            // Writes has the deletions, since the other side's census was at hand
 }
 
-// describe returns this server's account for a server of the cluster other, which may be "".
-func (w *Watcher) describe(other string) Server {
+// describe returns this server's account for another, which may be the zero value.
+func (w *Watcher) describe(other Server) Server {
 	if !w.isMember() {
 		return Server{}
 	}
 	c := w.cfg
 	own := Server{Node: c.Self.NodeName, Addr: c.Self.Addr, Cluster: c.Directory.Home.ID(), NoLeader: !w.cfg.Raft.HasLeader()}
-	if own.Counted = w.isForked(other); own.Counted {
-		own.Writes = w.cfg.UserData.Lacking(w.cfg.State().Whole(), recovery.Baseline{Since: clusterid.Parted(own.Cluster, other).Index})
+	if own.Counted = w.isForked(other.Cluster); own.Counted {
+		own.Writes, own.Census = c.UserData.Written(c.State().Whole(), clusterid.Parted(own.Cluster, other.Cluster).Index, other.Census)
+		own.Complete = other.Census != nil
 		for _, m := range c.Directory.LAN.Members() {
 			if m.Status == berth.MemberAlive {
 				own.Hosts = append(own.Hosts, m.Name)
@@ -83,18 +87,21 @@ func (w *Watcher) Serve(out http.ResponseWriter, r *http.Request) {
 	rpc.WriteJSON(out, w.note(other))
 }
 
-// call exchanges accounts with whichever server is at an address. The counts depend on that server's ID, so they follow in a
-// second request.
+// call exchanges accounts with whichever server is at an address. The counts depend on that server's ID and census, so they
+// follow in a second request.
 func (w *Watcher) call(ctx context.Context, addr string) error {
-	other, err := w.post(ctx, addr, w.describe(""))
-	if err != nil {
-		return err
+	own := w.describe(Server{})
+	for range 2 {
+		other, err := w.post(ctx, addr, own)
+		if err != nil {
+			return err
+		}
+		other.Addr = addr
+		if own = w.note(other); !own.Counted {
+			break
+		}
 	}
-	other.Addr = addr
-	if own := w.note(other); own.Counted {
-		_, err = w.post(ctx, addr, own)
-	}
-	return err
+	return nil
 }
 
 func (w *Watcher) post(ctx context.Context, addr string, own Server) (other Server, err error) {

@@ -29,7 +29,7 @@ func (s *side) add(srv Server) {
 
 func (s *side) count(srv Server) {
 	if srv.Counted && total(srv.Writes) >= total(s.Writes) {
-		s.Counted, s.Writes = true, srv.Writes
+		s.Counted, s.Writes, s.Complete = true, srv.Writes, s.Complete || srv.Complete
 	}
 }
 
@@ -79,6 +79,9 @@ func finding(all []side, joinTokens bool) problems.Finding {
 func written(s Server) string {
 	if !s.Counted { // it runs 0.4.0 or earlier, or its server port is closed
 		return "an unknown amount"
+	}
+	if !s.Complete { // one of the sides runs 0.5.0
+		return plain.Line(s.Writes.String()) + " (not counting all deletions)"
 	}
 	return plain.Line(s.Writes.String())
 }

@@ -13,9 +13,9 @@ import (
 func TestFinding(t *testing.T) {
 	keys := func(n int) recovery.Writes { return recovery.Writes{{Kind: "keys", N: n}} }
 	recovered := clusterid.Recovered("ID", []string{"a"}, false, clusterid.Point{Index: 9, Time: time.Unix(1_800_000_000, 0)})
-	a := Server{Node: "a", Cluster: recovered, Counted: true, Writes: append(keys(278), recovery.Count{Kind: "policies", N: 1})}
-	b := Server{Node: "b", Cluster: "ID", Counted: true, Writes: keys(2), Hosts: []string{"client"}}
-	lagging := Server{Node: "c", Cluster: "ID", Counted: true, NoLeader: true}
+	a := Server{Node: "a", Cluster: recovered, Counted: true, Complete: true, Writes: append(keys(278), recovery.Count{Kind: "policies", N: 1})}
+	b := Server{Node: "b", Cluster: "ID", Counted: true, Complete: true, Writes: keys(2), Hosts: []string{"client"}}
+	lagging := Server{Node: "c", Cluster: "ID", Counted: true, Complete: true, NoLeader: true}
 
 	atA := finding(sides(side{Server: a}, []meeting{{own: a, other: b}, {own: a, other: lagging}}), true)
 	atB := finding(sides(side{Server: b, nodes: []string{"c"}}, []meeting{{own: b, other: a}}), true)

@@ -157,12 +157,15 @@ func (w *Watcher) member(node string) berth.Member {
 
 // note records what the server at other.Addr has said, and returns this server's account for it.
 func (w *Watcher) note(other Server) Server {
-	own := w.describe(other.Cluster)
+	w.mu.Lock()
+	last := w.met[other.Addr].other
+	w.mu.Unlock()
+	if !other.Counted && last.Counted && last.Cluster == other.Cluster { // its first request; the second has the counts
+		other = last
+	}
+	own := w.describe(other)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if last := w.met[other.Addr].other; !other.Counted { // its first request; the second has the counts
-		other.Writes, other.Hosts, other.Counted = last.Writes, last.Hosts, last.Counted
-	}
 	if delete(w.met, other.Addr); w.isForked(other.Cluster) && len(w.met) < maxServers {
 		w.met[other.Addr] = meeting{own, other, time.Now()}
 	}
@@ -198,7 +201,7 @@ func (w *Watcher) Problem() problems.Finding {
 	if len(met) == 0 || !w.isMember() {
 		return problems.Finding{}
 	}
-	own := side{Server: w.describe("")}
+	own := side{Server: w.describe(Server{})}
 	for _, srv := range w.cfg.Directory.OtherServers() {
 		if srv.Cluster == own.Cluster {
 			own.nodes = append(own.nodes, srv.Name)

@@ -131,7 +131,10 @@ func Decide(v View) Plan {
 	// Gossip pools also meet by accident, through a client that was moved.
 	wanted := !v.Self.Unasked || slices.ContainsFunc(plan.Foreign, func(s Server) bool { return s.Invites || s.misses(v.Self) })
 	recovered := slices.ContainsFunc(plan.Foreign, func(s Server) bool { return clusterid.Supersedes(v.Self.Cluster, s.Cluster) })
-	if wanted && !recovered && v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
+	mayHaveDeleted := slices.ContainsFunc(plan.Foreign, func(s Server) bool { // what the other side of a fork still has
+		return len(s.UserData) > 0 && clusterid.Parted(v.Self.Cluster, s.Cluster).Index > 0
+	})
+	if wanted && !recovered && !mayHaveDeleted && v.Self.Disposable() && len(plan.Admit) == 0 && v.Silent == 0 {
 		plan.Join = successor(v, plan.Foreign, complete)
 	}
 	return plan

@@ -1,9 +1,11 @@
 package userdata
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 
 	"berth/internal/join/recovery"
 	"berth/store/state"
@@ -14,30 +16,29 @@ func shortHash(format string, args ...any) string {
 	return base64.RawStdEncoding.EncodeToString(sum[:9])
 }
 
-func (x row) id() string {
-	if x.kind == deletions {
-		x.kind = keys
-	}
-	return shortHash("%s/%s", x.kind, x.name)
-}
+// storedAs has the kinds that share their IDs with another.
+var storedAs = map[string]string{deletions: keys, domainNames: queries, failovers: queries}
+
+func (x row) id() string { return shortHash("%s/%s", cmp.Or(storedAs[x.Kind], x.Kind), x.Key) }
 
 // hash goes by the content only for keys, since only they can be imported under another index.
 func (x row) hash() string {
-	switch x.kind {
+	switch x.Kind {
 	case deletions:
 		return ""
 	case keys:
-		return shortHash("%d/%s", x.kv.Flags, x.kv.Value)
+		return shortHash("%d/%s", x.rec.KV.Flags, x.rec.KV.Value)
 	}
-	return fmt.Sprint(x.index)
+	return fmt.Sprint(x.Index)
 }
 
 // Inventory describes a state for a server that compares its own with it.
 func (s Server) Inventory(r *state.Reader) recovery.Inventory {
 	all := recovery.Inventory{}
-	for x := range s.lasting(r) {
-		if id := x.id(); x.index >= all[id].Index { // a key may be newer than the tombstone of its name as a prefix
-			all[id] = recovery.Row{Hash: x.hash(), Index: x.index}
+	for x := range s.rows(r) {
+		if id := x.id(); x.lasts() && x.Index >= all[id].Index { // a key may be newer than the tombstone of its name as a prefix
+			x.Hash = x.hash()
+			all[id] = x.Row
 		}
 	}
 	return all
@@ -48,19 +49,26 @@ type difference int
 
 const (
 	covered  difference = iota // the other side has it, or has replaced it
+	deleted                    // this side has deleted it
 	onlyHere                   // only this side has changed it
-	disputed                   // both have changed it, or the other has lost it in an unknown way
+	disputed                   // both have changed it, or the other has deleted or lost it
 )
 
 func (x row) compare(other recovery.Baseline) difference {
 	theirs := other.Rows[x.id()]
-	changedHere, changedThere := x.index > other.Since, theirs.Index > other.Since
+	changedHere, changedThere := x.Index > other.Since, theirs.Index > other.Since
 	switch {
-	case x.kind == deletions && (!changedHere || other.Since == 0):
+	case !x.lasts(), other.Rows == nil && !changedHere:
 		return covered
-	case other.Rows == nil && !changedHere, x.kind != deletions && theirs.Hash == x.hash():
+	case x.Kind == deletions && (other.Rows != nil || other.Since == 0): // a tombstone only stands in for the other side's rows
 		return covered
-	case changedHere == changedThere:
+	case x.remade && !(changedHere && x.Predates(other.Since)):
+		return covered
+	case x.Kind == deletions:
+		return deleted
+	case theirs.Hash == x.hash() && (x.Kind == keys || !changedHere || other.Since == 0): // later indexes match by chance
+		return covered
+	case changedHere == changedThere, changedHere && other.Rows != nil && theirs.Hash == "" && x.Predates(other.Since):
 		return disputed
 	case changedHere:
 		return onlyHere
@@ -68,12 +76,58 @@ func (x row) compare(other recovery.Baseline) difference {
 	return covered
 }
 
-// Lacking counts what a state has and the other side lacks.
-func (s Server) Lacking(r *state.Reader, other recovery.Baseline) (writes recovery.Writes) {
-	for x := range s.lasting(r) {
-		if x.compare(other) != covered {
-			writes = writes.With(x.kind)
+// change is a row that differs. For a deleted one it has the other side's description.
+type change struct {
+	row
+	difference
+}
+
+// changes compares in both directions. Deletions leave no lasting trace, so they show only in the other side's rows.
+func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []change) {
+	present := map[string]bool{}
+	for x := range s.rows(r) {
+		if x.Kind != deletions {
+			present[x.id()] = true
 		}
+		if d := x.compare(other); d != covered {
+			list = append(list, change{x, d})
+		}
+	}
+	for id, theirs := range other.Rows {
+		if !present[id] && theirs.Hash != "" && theirs.Predates(min(other.Since, r.Index())) { // this server may have lagged
+			list = append(list, change{row{Row: theirs}, deleted})
+		}
+	}
+	slices.SortFunc(list, func(a, b change) int { return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.Kind+a.Key, b.Kind+b.Key)) })
+	return list
+}
+
+// rank puts revoked tokens first, then the other deletions, which free names.
+func (c change) rank() int {
+	switch {
+	case c.difference != deleted:
+		return slices.Index(inOrder, c.Kind)
+	case c.Kind != tokens:
+		return -1
+	}
+	return -2
+}
+
+func (c change) what() string {
+	if c.difference == deleted {
+		return deletionsOf(c.Kind)
+	}
+	return c.Kind
+}
+
+func deletionsOf(kind string) string {
+	return cmp.Or(map[string]string{tokens: "revoked tokens", deletions: deletions, "": deletions}[kind], "deleted "+kind)
+}
+
+// Lacking counts the changes of a state that the other side lacks.
+func (s Server) Lacking(r *state.Reader, other recovery.Baseline) (writes recovery.Writes) {
+	for _, c := range s.changes(r, other) {
+		writes = writes.With(c.what(), 1)
 	}
 	return writes
 }

@@ -12,6 +12,7 @@ import (
 	"berth/internal/apitypes"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/recovery"
+	"berth/internal/text/plain"
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/snapshot"
@@ -37,12 +38,14 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 		return recovery.Salvage{}, err
 	}
 	r := machine.State().Whole()
-	if len(s.Kinds(r)) == 0 {
+	changes := s.changes(r, other)
+	if len(changes) == 0 && len(s.Kinds(r)) == 0 {
 		return recovery.Salvage{}, nil
 	}
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
 	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
+	out.Report = plain.Each(changes, func(c change) string { return s.entry(c, other) })
 	for name, entries := range s.keyFiles(r, other) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}
@@ -52,9 +55,9 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 func (s Server) keyFiles(r *state.Reader, other recovery.Baseline) map[string][]berth.KVEntry {
 	files := map[string][]berth.KVEntry{}
 	names := map[difference]string{onlyHere: recovery.NewKeysFile, disputed: recovery.DisputedKeysFile}
-	for x := range s.lasting(r) {
-		if name := names[x.compare(other)]; x.kv != nil && name != "" {
-			files[name] = append(files[name], *x.kv)
+	for x := range s.rows(r) {
+		if name := names[x.compare(other)]; x.rec.KV != nil && name != "" {
+			files[name] = append(files[name], *x.rec.KV)
 		}
 	}
 	_, all := r.KVList(nil, "")

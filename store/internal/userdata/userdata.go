@@ -5,9 +5,12 @@ package userdata
 import (
 	"iter"
 	"slices"
+	"strings"
+	"time"
 
 	"berth"
 	"berth/internal/apitypes"
+	"berth/internal/join/recovery"
 	"berth/internal/setting"
 	"berth/store/internal/hosttoken"
 	"berth/store/state"
@@ -19,69 +22,96 @@ type Server struct {
 	InitialToken     string // its configuration would create this one again
 }
 
-// row is a record with data of users.
+// row is a record of a kind that users write.
 type row struct {
-	kind, name string
-	index      uint64         // of its last change
-	kv         *berth.KVEntry // nil for other kinds
+	recovery.Row
+	rec     state.Record
+	foreign bool // agents or the primary datacenter maintain it
+	remade  bool // another cluster makes its own, so only a change or a deletion matters
 }
 
 const (
-	keys      = "keys"
-	sessions  = "sessions"
-	deletions = "deletions" // of keys, for as long as their tombstones last
+	keys, sessions                  = "keys", "sessions"
+	tokens, policies, roles         = "tokens", "policies", "roles"
+	queries, domainNames, failovers = "prepared queries", "domains", "failovers"
+	externals, autopilot            = "external services", "autopilot settings"
+	deletions                       = "deletions" // of keys, for as long as their tombstones last
 )
+
+// inOrder has each kind after those that it may refer to.
+var inOrder = []string{policies, roles, tokens, domainNames, failovers, queries, externals, autopilot, keys}
 
 // Kinds lists the kinds of data in a state.
 func (s Server) Kinds(r *state.Reader) (kinds []string) {
-	for rec := range r.Records() {
-		if kind := s.classify(r, rec).kind; kind != "" && kind != deletions && !slices.Contains(kinds, kind) {
-			kinds = append(kinds, kind)
+	for x := range s.rows(r) {
+		if !x.foreign && !x.remade && x.Kind != deletions && !slices.Contains(kinds, x.Kind) {
+			kinds = append(kinds, x.Kind)
 		}
 	}
 	return kinds
 }
 
-// lasting yields the rows that mean something in another cluster. Locks do not, and a copy would disturb that one's holders.
-func (s Server) lasting(r *state.Reader) iter.Seq[row] {
+func (s Server) rows(r *state.Reader) iter.Seq[row] {
 	return func(yield func(row) bool) {
 		for rec := range r.Records() {
-			x := s.classify(r, rec)
-			lock := x.kv != nil && (x.kv.Session != "" || x.kv.Flags == apitypes.MutexFlag || x.kv.Flags == apitypes.SemaphoreFlag)
-			if x.kind != "" && x.kind != sessions && !lock && !yield(x) {
+			if x := s.classify(r, rec); x.Kind != "" && !yield(x) {
 				return
 			}
 		}
 	}
 }
 
-// classify returns the zero row for a record that has no data of users.
-func (s Server) classify(r *state.Reader, rec state.Record) row {
-	switch {
-	case hosttoken.MadeByInit(rec):
-	case rec.Query != nil && setting.Dismissal.Is(rec.Query): // it must not keep a lone server from joining a cluster
-	case rec.KV != nil:
-		return row{keys, rec.KV.Key, rec.KV.ModifyIndex, rec.KV}
-	case rec.Tombstone != nil:
-		return row{kind: deletions, name: rec.Tombstone.Key, index: rec.Tombstone.Index}
-	case rec.Session != nil:
-		return row{kind: sessions}
-	case rec.Query != nil:
-		return row{kind: "prepared queries", name: rec.Query.ID, index: rec.Query.ModifyIndex}
-	case rec.Node != nil && rec.Node.Name != s.Node &&
-		(rec.Node.ID == "" || r.Check(rec.Node.Name, berth.NodeHealthCheckID) == nil):
-		index, _ := r.NodeServices(nil, rec.Node.Name)
-		return row{kind: "external services", name: rec.Node.Name, index: index}
-	case rec.Token != nil && rec.Token.SecretID != s.InitialToken && (rec.Token.Local || s.ownsACL(r)):
-		return row{kind: "tokens", name: rec.Token.AccessorID, index: rec.Token.ModifyIndex}
-	case rec.Policy != nil && s.ownsACL(r):
-		return row{kind: "policies", name: rec.Policy.ID, index: rec.Policy.ModifyIndex}
-	case rec.Role != nil && s.ownsACL(r):
-		return row{kind: "roles", name: rec.Role.ID, index: rec.Role.ModifyIndex}
-	case rec.Autopilot != nil && rec.Autopilot.ModifyIndex != rec.Autopilot.CreateIndex:
-		return row{kind: "autopilot settings", index: rec.Autopilot.ModifyIndex}
+// lasts reports whether a row means something in another cluster. Locks do not, and a copy would disturb that one's holders.
+func (x row) lasts() bool {
+	switch kv, q, t := x.rec.KV, x.rec.Query, x.rec.Token; {
+	case kv != nil:
+		return kv.Session == "" && kv.Flags != apitypes.MutexFlag && kv.Flags != apitypes.SemaphoreFlag
+	case q != nil && q.Session != "", t != nil && t.Expires != 0 && t.Expires <= time.Now().UnixNano():
+		return false
 	}
-	return row{}
+	return !x.foreign && x.Kind != sessions
+}
+
+// classify returns a row without a kind for a record that cannot have data of users.
+func (s Server) classify(r *state.Reader, rec state.Record) row {
+	x := row{rec: rec}
+	is := func(kind, key, name string, created, changed uint64) {
+		x.Row = recovery.Row{Kind: kind, Key: key, Name: name, Created: created, Index: changed}
+	}
+	switch q, n, t := rec.Query, rec.Node, rec.Token; {
+	case rec.KV != nil:
+		is(keys, rec.KV.Key, "", rec.KV.CreateIndex, rec.KV.ModifyIndex)
+	case rec.Tombstone != nil:
+		is(deletions, rec.Tombstone.Key, "", 0, rec.Tombstone.Index)
+	case rec.Session != nil:
+		x.Kind = sessions
+	case q != nil && setting.Domain.Is(q):
+		is(domainNames, q.ID, q.Service.Service, q.CreateIndex, q.ModifyIndex)
+	case q != nil && setting.Failover.Is(q):
+		is(failovers, q.ID, q.Service.Service, q.CreateIndex, q.ModifyIndex)
+	case q != nil && !setting.Dismissal.Is(q): // a dismissal must not keep a lone server from joining a cluster
+		is(queries, q.ID, q.Name, q.CreateIndex, q.ModifyIndex)
+	case n != nil:
+		index, _ := r.NodeServices(nil, n.Name)
+		is(externals, n.Name, "", n.CreateIndex, index)
+		x.foreign = n.Name == s.Node || n.ID != "" && r.Check(n.Name, berth.NodeHealthCheckID) != nil
+	case t != nil:
+		is(tokens, t.AccessorID, t.Description, t.CreateIndex, t.ModifyIndex)
+		x.remade = t.SecretID == s.InitialToken
+		x.foreign = !t.Local && !s.ownsACL(r) || hosttoken.MadeByInit(rec)
+	case rec.Policy != nil:
+		is(policies, rec.Policy.ID, rec.Policy.Name, rec.Policy.CreateIndex, rec.Policy.ModifyIndex)
+		x.foreign = !s.ownsACL(r) || hosttoken.MadeByInit(rec)
+	case rec.Role != nil:
+		is(roles, rec.Role.ID, rec.Role.Name, rec.Role.CreateIndex, rec.Role.ModifyIndex)
+		x.foreign = !s.ownsACL(r)
+	case rec.Autopilot != nil && rec.Autopilot.ModifyIndex != rec.Autopilot.CreateIndex:
+		is(autopilot, "", s.Datacenter, 0, rec.Autopilot.ModifyIndex)
+	}
+	if x.Kind != keys && strings.HasPrefix(x.Key, berth.ACLReservedIDs) { // a built-in object has no row until it changes
+		x.Created = 0
+	}
+	return x
 }
 
 // ownsACL is false if the shared objects are copies from the primary datacenter.

@@ -14,7 +14,7 @@ import (
 )
 
 func key(name, value string, index uint64) state.Record {
-	return state.Record{KV: &berth.KVEntry{Key: name, Value: []byte(value), CreateIndex: 1, ModifyIndex: index}}
+	return state.Record{KV: &berth.KVEntry{Key: name, Value: []byte(value), CreateIndex: index, ModifyIndex: index}}
 }
 
 func TestLacking(t *testing.T) {
@@ -34,8 +34,8 @@ func TestLacking(t *testing.T) {
 	testutil.Equal(t, in(recovery.NewKeysFile), []string{"added", "changed"})
 	testutil.Equal(t, in(recovery.DisputedKeysFile), []string{"both", "missing", "restored there"})
 	testutil.Equal(t, len(in(recovery.AllKeysFile)), 10)
-	testutil.Equal(t, s.Lacking(own, other).String(), "5 keys, 1 deletion")
-	for since, want := range map[uint64]string{0: "9 keys", 5: "4 keys, 1 deletion", 7: "nothing"} {
+	testutil.Equal(t, s.Lacking(own, other).String(), "1 deleted key, 5 keys")
+	for since, want := range map[uint64]string{0: "9 keys", 5: "1 deletion, 4 keys", 7: "nothing"} {
 		testutil.Equal(t, s.Lacking(own, recovery.Baseline{Since: since}).String(), want)
 	}
 }

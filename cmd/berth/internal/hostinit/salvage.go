@@ -11,6 +11,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"berth/internal/datadir"
@@ -36,12 +37,12 @@ func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.R
 func (h *host) announce(ctx context.Context, next recovery.Baseline, other string) (loses bool) {
 	writes, err := h.lackingIn(ctx, next)
 	switch {
-	case err != nil: // as from an agent of 0.4.0, or corrupt files
-		h.say("This server may have writes that %s lacks. Its data is moved aside, in %s.", other, h.dataDir)
+	case err != nil, next.Rows == nil && len(writes) == 0: // as from an agent of 0.4.0, or corrupt files
+		h.say("This server may have writes or deletions that %s lacks. Its data is moved aside, in %s.", other, h.dataDir)
 	case len(writes) > 0:
-		h.say("This server has data that %s lacks: %v. It is moved aside, and saved in %s.", other, writes, h.dataDir)
+		h.say("This server has changes that %s lacks: %v. Its data is moved aside, and saved in %s.", other, writes, h.dataDir)
 	}
-	return err != nil || len(writes) > 0
+	return err != nil || next.Rows == nil || len(writes) > 0
 }
 
 func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
@@ -118,6 +119,13 @@ func (h *host) export(root *os.Root, dir string) error {
 	if err != nil {
 		return err
 	}
+	if len(saved.Report) > 0 {
+		saved.Files[recovery.ReportFile] = h.script(dir, saved)
+		h.say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
+	}
+	if next.Rows == nil {
+		h.say("Warning: the two sides could not be compared. Tokens and other data that only this side has deleted are back.")
+	}
 	for _, file := range exports(next) {
 		if content := saved.Files[file.name]; content != nil {
 			name := path.Join(dir, file.name)
@@ -132,6 +140,18 @@ func (h *host) export(root *os.Root, dir string) error {
 	return nil
 }
 
+const scriptHeader = `# Each command repeats a change that the cluster lacks. Review them, and run this file as root on this server.
+api() { printf %%s "$3" | curl -fsS -o /dev/null --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2" || { echo "Failed: $1 $2" >&2; false; }; }
+`
+
+func (h *host) script(dir string, saved recovery.Salvage) []byte {
+	lines := append([]string{fmt.Sprintf(scriptHeader, plain.Shell(filepath.Join(h.dataDir, enroll.CLISocket)))}, saved.Report...)
+	if saved.Files[recovery.NewKeysFile] != nil {
+		lines = append(lines, "berth kv import @"+plain.Shell(filepath.Join(h.dataDir, dir, recovery.NewKeysFile)))
+	}
+	return []byte(strings.Join(lines, "\n") + "\n")
+}
+
 type exportFile struct{ name, intro string }
 
 func exports(next recovery.Baseline) []exportFile {
@@ -142,6 +162,8 @@ func exports(next recovery.Baseline) []exportFile {
 			"overwrites the other side's changes of those keys:"
 	}
 	return []exportFile{
+		{recovery.ReportFile, "A report names each, with commands for deletions and keys, revoked tokens first: these are valid again " +
+			"until then. Review the report, and run it here:\n\n  sh "},
 		{recovery.NewKeysFile, "\n" + newKeys + command},
 		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
 			"server's values in their place, review the file and run:" + command},

@@ -1,0 +1,64 @@
+package userdata
+
+import (
+	"strings"
+	"testing"
+
+	"berth"
+	"berth/internal/join/recovery"
+	"berth/internal/testkit/testutil"
+	"berth/store/internal/statetest"
+	"berth/store/state"
+)
+
+func TestChanges(t *testing.T) {
+	const one, two = "b0000000-0000-4000-8000-000000000001", "b0000000-0000-4000-8000-000000000002"
+	type rows = []state.Record
+	token := func(id string, created, changed uint64) rows {
+		return rows{{Token: &berth.ACLToken{AccessorID: id, SecretID: id, CreateIndex: created, ModifyIndex: changed}}}
+	}
+	expired, edited, locked := token(one, 2, 2), key("k", "", 7), key("k", "", 2)
+	expired[0].Token.Expires, edited.KV.CreateIndex, locked.KV.Session = 1, 2, one
+	session := state.Record{Session: &berth.Session{ID: one, Node: "agent"}}
+	for name, tc := range map[string]struct {
+		own, other   rows
+		doctor, join string
+		commands     int
+	}{
+		"revoked":                     {nil, token(one, 2, 2), "1 revoked token", "1 revoked token", 1},
+		"revoked, and changed there":  {nil, token(one, 2, 7), "1 revoked token", "1 revoked token", 1},
+		"changed, and revoked there":  {token(one, 2, 7), nil, "1 token", "1 token", 0},
+		"each has revoked one":        {token(one, 2, 2), token(two, 2, 2), "1 revoked token", "1 revoked token, 1 token", 1},
+		"both changed at one index":   {token(one, 2, 7), token(one, 2, 7), "1 token", "1 token", 0},
+		"deleted, and changed there":  {nil, rows{edited}, "1 deleted key", "1 deleted key", 0},
+		"created there":               {nil, token(one, 6, 6), "nothing", "nothing", 0},
+		"expired":                     {nil, expired, "nothing", "nothing", 0},
+		"built in, and changed there": {nil, token(berth.ACLAnonymousID, 1, 7), "nothing", "nothing", 0},
+		"locked":                      {rows{session, locked}, rows{key("k", "", 2)}, "nothing", "nothing", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var s Server
+			own, other := statetest.With(t, tc.own...), statetest.With(t, tc.other...)
+			_, census := s.Written(other, 5, nil)
+			written, _ := s.Written(own, 5, census)
+			testutil.Equal(t, written.String(), tc.doctor)
+			base, commands := recovery.Baseline{Since: 5, Rows: s.Inventory(other)}, 0
+			testutil.Equal(t, s.Lacking(own, base).String(), tc.join)
+			for _, c := range s.changes(own, base) {
+				entry := s.entry(c, base)
+				commands += strings.Count(entry, "\n") - strings.Count(entry, "\n#")
+			}
+			testutil.Equal(t, commands, tc.commands)
+		})
+	}
+}
+
+func TestChanges_WithAnInventoryWithoutNames(t *testing.T) {
+	rows := recovery.Inventory{"older": {Hash: "2", Index: 2}, "newer": {Hash: "7", Index: 7}}
+	testutil.Equal(t, Server{}.Lacking(statetest.With(t), recovery.Baseline{Since: 5, Rows: rows}).String(), "1 deletion")
+}
+
+func TestChanges_ALaggingServerHasDeletedNothing(t *testing.T) {
+	rows := recovery.Inventory{"missed": {Hash: "15", Index: 15}}
+	testutil.Equal(t, Server{}.Lacking(statetest.With(t), recovery.Baseline{Since: 20, Rows: rows}).String(), "nothing")
+}
