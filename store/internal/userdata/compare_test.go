@@ -45,7 +45,7 @@ func TestChanges(t *testing.T) {
 			base, commands := recovery.Baseline{Since: 5, Rows: s.Inventory(other)}, 0
 			testutil.Equal(t, s.Lacking(own, base).String(), tc.join)
 			for _, c := range s.changes(own, base) {
-				entry := s.entry(c, base)
+				entry := s.entry(own, c, base)
 				commands += strings.Count(entry, "\n") - strings.Count(entry, "\n#")
 			}
 			testutil.Equal(t, commands, tc.commands)

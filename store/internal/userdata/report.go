@@ -8,15 +8,16 @@ import (
 
 	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
+	"berth/store/state"
 )
 
 // entry names a change in a comment, followed by the commands that repeat it. These are comments too if they would undo a
 // change of the other side, except that a revocation always stands.
-func (s Server) entry(c change, other recovery.Baseline) string {
+func (s Server) entry(r *state.Reader, c change, other recovery.Baseline) string {
 	title := fmt.Sprintf("# %s %q", recovery.Singular(c.what()), cmp.Or(c.Name, c.Key))
 	commands := []string{c.deletion()}
 	if c.difference != deleted {
-		commands = nil
+		commands = s.writes(r, c.row, other)
 	}
 	if c.difference == disputed || c.difference == deleted && c.Index > other.Since && c.Kind != tokens && other.Rows != nil {
 		return strings.Join(append([]string{title + ", which the other side has changed or deleted"}, commands...), "\n#   ")

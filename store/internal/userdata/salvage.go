@@ -45,7 +45,7 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
 	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
-	out.Report = plain.Each(changes, func(c change) string { return s.entry(c, other) })
+	out.Report = plain.Each(changes, func(c change) string { return s.entry(r, c, other) })
 	for name, entries := range s.keyFiles(r, other) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}

@@ -162,7 +162,7 @@ func exports(next recovery.Baseline) []exportFile {
 			"overwrites the other side's changes of those keys:"
 	}
 	return []exportFile{
-		{recovery.ReportFile, "A report names each, with commands for deletions and keys, revoked tokens first: these are valid again " +
+		{recovery.ReportFile, "A report names each with the command that repeats it, revoked tokens first: these are valid again " +
 			"until then. Review the report, and run it here:\n\n  sh "},
 		{recovery.NewKeysFile, "\n" + newKeys + command},
 		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
