@@ -72,17 +72,15 @@ func (s *schedule) keepAgreement() {
 	}
 }
 
-// reaches reports whether a host has a healthy link to another, and knows it as a member of its cluster at that address.
+// reaches reports whether a host has a healthy link to another, and knows it as a member at that address.
 func (s *schedule) reaches(h, other *host) bool {
-	if !h.Running() || !other.Running() || h.history() != other.history() || !h.View().Synced() || h.process.Load().dismissed.Load() {
+	if !h.Running() || !other.Running() || !h.View().Synced() || h.process.Load().dismissed.Load() {
 		return false
 	}
 	alive := func(m berth.Member) bool {
 		return m.Name == other.Name && m.Addr == other.IP && m.Status == berth.MemberAlive
 	}
-	n, listed := h.View().Node(other.Name)
-	return testcluster.Of(s.t).Net.Healthy(h.IP, other.IP) && slices.ContainsFunc(h.Members(false), alive) &&
-		(!listed || n.Address == other.IP)
+	return testcluster.Of(s.t).Net.Healthy(h.IP, other.IP) && slices.ContainsFunc(h.Members(false), alive)
 }
 
 func (s *schedule) compare(h, other *host, before pair) pair {

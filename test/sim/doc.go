@@ -9,7 +9,7 @@
 //
 //   - keys and consistent catalog reads are linearizable;
 //   - no acknowledged write is lost, and a restore brings back exactly its snapshot;
-//   - hosts that reach each other know each other's instances within 6 s, with or without a leader;
+//   - hosts that reach each other know each other's instances within 6 s, without a leader or across a fork too;
 //   - no running agent's view for DNS gets an instance back that its host has replaced, which is checked every 50 ms;
 //   - while each step also changes a domain, no unproven name displaces a wildcard, and in the end each host's DNS
 //     follows the domain and the proofs;

@@ -83,7 +83,6 @@ func (s scene) recoverByMistake() {
 
 // fork has all sides take writes until they are one cluster again. The final audit then misses any that the files lacked.
 func (s scene) fork(mistake func(scene) []*host, undo bool) {
-	s.agreement.stopped = true
 	deleted := s.planDeletions()
 	stopWriting := s.writeEverywhere()
 	recovered := mistake(s)
@@ -107,7 +106,6 @@ func (s scene) fork(mistake func(scene) []*host, undo bool) {
 	s.audit(s.dc)
 	s.await("converge", s.converged)
 	s.saveSnapshot(s.dc) // the last one may be of a cluster that is gone
-	s.agreement.stopped, s.agreement.pairs = false, nil
 	s.startLoad(s.dc)
 }
 
