@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/testutil"
@@ -35,6 +36,7 @@ const (
 func (m *machine) repeats(out string) string {
 	m.t.Helper()
 	file := regexp.MustCompile(`\S+/differences.sh`).FindString(out)
+	testutil.Equal(m.t, strings.HasPrefix(file, "/var/lib/berth/"), false) // the agent's user could replace it there
 	m.sh(". " + file)
 	return m.sh("cat " + file)
 }

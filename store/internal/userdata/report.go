@@ -14,7 +14,7 @@ import (
 // entry names a change in a comment, followed by the commands that repeat it. These are comments too if they would undo a
 // change of the other side, except that a revocation always stands.
 func (s Server) entry(r *state.Reader, c change, other recovery.Baseline) string {
-	title := fmt.Sprintf("# %s %q", recovery.Singular(c.what()), cmp.Or(c.Name, c.Key))
+	title := fmt.Sprintf("# %s %q", plain.Line(recovery.Singular(c.what())), cmp.Or(c.Name, c.Key))
 	commands := []string{c.deletion()}
 	if c.difference != deleted {
 		commands = s.writes(r, c.row, other)

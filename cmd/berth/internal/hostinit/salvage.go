@@ -134,10 +134,26 @@ func (h *host) export(root *os.Root, dir string) error {
 				_ = root.Remove(name) // it is incomplete
 				return err
 			}
-			h.say("%s%s", file.intro, plain.Shell(filepath.Join(h.dataDir, name)))
+			shown := filepath.Join(h.dataDir, name)
+			if file.name == recovery.ReportFile && h.owner.uid != self.uid {
+				if shown, err = copyReport(content); err != nil {
+					return err
+				}
+			}
+			h.say("%s%s", file.intro, plain.Shell(shown))
 		}
 	}
 	return nil
+}
+
+// copyReport puts the report where the agent's user cannot replace it, because root will run it.
+func copyReport(content []byte) (file string, err error) {
+	dir, err := os.MkdirTemp("", "berth-report-")
+	if err != nil {
+		return "", err
+	}
+	file = filepath.Join(dir, recovery.ReportFile)
+	return file, os.WriteFile(file, content, 0o600)
 }
 
 const scriptHeader = `# Each command repeats a change that the cluster lacks. Review them, and run this file as root on this server.
