@@ -47,14 +47,15 @@ func TestBackup_OnTheLastHostTakesOverBeforeTheCatalogKnows(t *testing.T) {
 
 func TestBackup_DoesNotReplaceALivingHost(t *testing.T) {
 	simulateEach(t, map[string]func(c *cluster, a *host){
-		"that only the leader misses": func(c *cluster, a *host) { c.cut(a, c.servers...) },
+		"that only the leader misses":       func(c *cluster, a *host) { c.cut(a, c.servers...) },
+		"that the leader and a client miss": func(c *cluster, a *host) { c.cut(a, c.servers[0], c.clients[1]) },
 		"whose new firewall blocks TCP": func(c *cluster, a *host) {
 			for _, h := range c.hosts() {
 				c.sim.Net.Impair(h.addr(), a.addr(), memnet.Link{NoConnect: true})
 			}
 		},
 	}, func(c *cluster, fault func(*cluster, *host)) {
-		a, b := c.startServices(3)
+		a, b := c.startServices(5)
 		each(c.hosts(), func(h *host) { c.always(h.resolves("db.service", a.ip)) })
 		fault(c, a)
 		c.within(10*time.Minute, c.servers[0].resolves("web.service", b.ip))

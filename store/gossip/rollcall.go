@@ -87,3 +87,18 @@ func (c *caller) Spread(name string) {
 		_, _ = s.Query(suspicionQuery, []byte(name), nil) // the others then wait until gossip fails the member
 	}
 }
+
+// hailRelays is how many random members pass on the answer to a hail.
+const hailRelays = 8
+
+// Hail needs nothing of the host's release, since serf acknowledges a query itself. One that was not sent counts as answered.
+func (c *caller) Hail(name string) (answered func() bool) {
+	s := c.pool.sender()
+	if s == nil {
+		return func() bool { return true }
+	}
+	relays := min(hailRelays, s.Memberlist().NumMembers()-1) // serf uses none if it has too few
+	params := &serf.QueryParam{FilterNodes: []string{name}, RequestAck: true, RelayFactor: uint8(relays)}
+	query, err := s.Query(suspicionQuery, []byte(name), params)
+	return func() bool { return err != nil || len(query.AckCh()) > 0 }
+}

@@ -29,7 +29,6 @@ type call struct {
 	gone         bool // gossip does not have the host as alive
 	needsPing    bool // a connection alone does not count
 	pingSuffices bool // a ping counts without a connection
-	lastChance   bool // a ping follows a failed connection; see host.mute
 }
 
 type result struct {
@@ -48,10 +47,10 @@ func (c call) run(ctx context.Context, g Gossip) result {
 	}
 	err := c.connect(ctx, g)
 	r := result{call: c, accepted: err == nil, silent: err != nil && !errors.Is(err, syscall.ECONNREFUSED)}
-	if ctx.Err() == nil && (r.accepted && c.gone || !r.accepted && (c.pingSuffices || c.lastChance) && !c.gone) {
+	if ctx.Err() == nil && (r.accepted && c.gone || !r.accepted && c.pingSuffices && !c.gone) {
 		r.acknowledged = g.Acknowledges(c.name, c.addr)
 	}
-	r.responds = r.acknowledged && !c.lastChance || r.accepted && !c.needsPing
+	r.responds = r.acknowledged || r.accepted && !c.needsPing
 	return r
 }
 

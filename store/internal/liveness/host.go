@@ -25,11 +25,12 @@ type host struct {
 	missedSince time.Time // the first of the calls that it has missed in a row; zero: it responds
 	silent      bool      // not even its kernel has responded to the last call
 	overdue     bool      // it has missed calls for Config.Grace
-	pinged      bool      // once it was overdue, by this agent as the leader
-	mute        bool      // it has missed that ping too, so no firewall has merely closed TCP
 	agreed      bool      // it is overdue at the leader and at another agent
 	confirmed   bool      // it has failed, and has not responded since
 	backAt      time.Time // it has responded again, but has not reported its instances yet
+
+	hails []func() (answered bool) // by this agent as the leader, since missedSince
+	mute  bool                     // it is overdue, and has answered none of them
 
 	underSuspicion bool // its next call is urgent
 	spreads        bool // if it misses that, the other agents are told
@@ -48,7 +49,7 @@ func (h *host) hasAccepted() bool { return h.acceptedAt != "" && h.acceptedAt ==
 
 func (h *host) clear() {
 	h.confirmed, h.missedSince, h.silent, h.overdue = false, time.Time{}, false, false
-	h.pinged, h.mute, h.agreed = false, false, false
+	h.hails, h.mute, h.agreed = nil, false, false
 }
 
 // observe takes the host's entry in gossip, which is zero if there is none.
@@ -77,8 +78,6 @@ func (h *host) observe(m berth.Member, now time.Time) {
 func (h *host) begin(now time.Time, cfg *Config, leaderless bool) call {
 	c := call{host: h, name: h.name, addr: h.addr, began: now, limit: cfg.Interval, attempts: attempts, gone: h.gone()}
 	switch {
-	case h.missing() && now.Sub(h.missedSince) >= cfg.Grace && h.hasAccepted() && !h.pinged && cfg.Leads():
-		c.lastChance, c.limit = true, cfg.Timeout // the ping takes as long again
 	case !h.missedSince.IsZero():
 	case h.swept && !h.underSuspicion:
 		c.limit, c.attempts = sweepIntervals*cfg.Interval, sweepAttempts
@@ -114,9 +113,6 @@ func (h *host) record(r result, cfg *Config, leaderless bool) {
 	}
 	h.missedSince, h.silent = cmp.Or(h.missedSince, r.began), r.silent
 	h.overdue = r.began.Sub(h.missedSince) >= cfg.Grace
-	if r.lastChance && h.overdue {
-		h.pinged, h.mute = true, !r.acknowledged
-	}
 	h.confirmed = h.confirmed || h.gone() && (h.status != berth.MemberNone || h.overdue) || h.overdue && leaderless
 }
 

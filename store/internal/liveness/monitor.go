@@ -50,6 +50,8 @@ type Gossip interface {
 	Reconnect(addr string)
 	// Spread asks all other agents to call a host.
 	Spread(name string)
+	// Hail sends a host a message by way of other agents, which also relay its answer. It does not wait.
+	Hail(name string) (answered func() bool)
 }
 
 // Recorded is a host that the catalog or the data directory knows.
@@ -312,6 +314,7 @@ func (m *Monitor) take(r result) {
 	if h.record(r, &m.cfg, m.leaderless); h.silent && !wasSilent || h.missing() && !wasMissing {
 		m.sweep()
 	}
+	m.hail(h)
 }
 
 // sweep has the other hosts called, since they may have failed for the same cause. Gossip would take them one by one.

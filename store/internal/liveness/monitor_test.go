@@ -136,6 +136,11 @@ func (w *world) Connect(ctx context.Context, addr string) error {
 	return nil
 }
 
+func (w *world) Hail(name string) func() bool {
+	answered := w.Acknowledges(name, "")
+	return func() bool { return answered }
+}
+
 func (w *world) Acknowledges(name, _ string) bool {
 	defer w.lock()()
 	return !w.peers[name].ignoresPings

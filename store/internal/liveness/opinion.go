@@ -15,6 +15,21 @@ import (
 // asksPerInterval is how often an agent asks the leader, for which the host may become overdue a little later.
 const asksPerInterval = 4
 
+// maxHails allows for gossip's chance: few of the other agents may have a link to the host.
+const maxHails = 4
+
+// hail follows each call. With it, the leader tells a dead host from one that has only lost some of its links.
+func (m *Monitor) hail(h *host) {
+	switch {
+	case slices.ContainsFunc(h.hails, func(answered func() bool) bool { return answered() }):
+		h.mute = false
+	case len(h.hails) == maxHails:
+		h.mute = h.overdue
+	case h.missing() && h.hasAccepted() && time.Since(h.missedSince) >= m.cfg.Interval && m.cfg.Leads():
+		h.hails = append(h.hails, m.cfg.Gossip.Hail(h.name))
+	}
+}
+
 // needsOpinion leaves out a host that this agent has never reached, or that gossip keeps reaching.
 func (h *host) needsOpinion(now time.Time) bool {
 	return h.overdue && !h.agreed && !h.gone() && h.hasAccepted() && !h.unreachable(now)

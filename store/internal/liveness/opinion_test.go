@@ -37,7 +37,7 @@ func TestOpinion_TheLeaderWaitsForAHostThatHasOnlyPaused(t *testing.T) {
 	})
 }
 
-func TestOpinion_TheLeaderSparesAHostThatAcknowledgesAPing(t *testing.T) {
+func TestOpinion_TheLeaderSparesAHostThatAnswersAHail(t *testing.T) {
 	simulate(t, func(w *world, a *peer) {
 		w.leads = true
 		w.start()
