@@ -40,6 +40,7 @@ func TestReap_AVoterOutlastsRestartsAndElects(t *testing.T) {
 		time.Sleep(90 * time.Second) // the new leader has compared all members
 		c.now(s.mentions(raftPath, id, true), s.mentions(problemsPath, `"Node":"s3"`, true),
 			s.mentions(problemsPath, `"Down":["pay"]`, true))
+		c.now(s.mentions(raftPath, `"Node":"s3"`, true))
 		c.servers[1].powerOff()
 		reaped.start()
 		c.within(usual, s.writes(), c.clients[0].resolves("pay.service", reaped.ip))

@@ -85,7 +85,7 @@ func (s *Store) Staleness() error {
 // FailedUDPProbes counts, by member, the recent gossip probes that only TCP has answered.
 func (s *Store) FailedUDPProbes() map[string]int { return s.directory.LAN.FailedUDPProbes() }
 
-const checkServers = "check with `berth members` that most servers run, " +
+const checkServers = "check with `berth members` that most servers run, with `berth doctor` that they have a vote, " +
 	"and that this agent and all servers reach each server's port (ports.server)"
 
 func (s *server) whyNoLeader() string {

@@ -147,6 +147,9 @@ func (s operations) ACLReplication() berth.ACLReplication { return s.duties.Repl
 // RaftConfiguration lists raft's members and the index of the configuration.
 func (s operations) RaftConfiguration(ctx context.Context) ([]berth.Server, uint64, error) {
 	names := map[string]string{}
+	for _, n := range s.state().View().Servers() { // gossip may have reaped it
+		names[n.ID] = n.Name
+	}
 	for _, srv := range s.directory.Servers() {
 		names[srv.ID] = srv.Name
 	}

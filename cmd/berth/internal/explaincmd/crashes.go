@@ -40,7 +40,7 @@ func printCrashes(e *cli.Env, section func(), crashes []problems.Problem) {
 
 // whyAbsent returns a line for each problem that may keep the name out of the catalog.
 func (m *nameMatch) whyAbsent() []string {
-	return plain.Each(m.causes(problems.KindCrash, problems.KindHostMissing), func(p problems.Problem) string {
+	return plain.Each(m.causes(problems.KindCrash, problems.KindHostMissing, problems.KindHostSilent), func(p problems.Problem) string {
 		return plain.Line(p.What + ": " + p.Why + ". `berth doctor` has the remedy.")
 	})
 }
