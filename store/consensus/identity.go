@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"berth/internal/signal"
 )
 
 // Raft takes two entries with the same index and term for the same entry. That is true only within
@@ -30,7 +31,7 @@ const (
 type identity struct {
 	opened time.Time
 
-	mu sync.Mutex // guards id; held while the first configuration is written
+	mu signal.Mutex // guards id; held while the first configuration is written
 	id string
 }
 
