@@ -20,7 +20,8 @@ var lockSpecs = []cli.Spec{{
 	Literal: cli.AlwaysLiteral,
 	Help: "The lock is below PREFIX in the key/value store. When it is lost, or cannot be renewed\n" +
 		"for 9 s, the command and its children get SIGTERM, and SIGKILL 5 s later. So by default\n" +
-		"a holder rides out an outage of 7 s. With -monitor-retry N, it rides out N seconds.",
+		"a holder rides out an outage of 7 s. With -monitor-retry N, it rides out N seconds,\n" +
+		"and the successor of a dead holder waits three to four times as long.",
 	New: func() cli.Action { return new(lockCommand) },
 }}
 
@@ -69,7 +70,6 @@ func (c *lockCommand) Run(e *cli.Env, args []string) int {
 	if err != nil {
 		return e.Errorf("Lock setup failed: %v", err)
 	}
-	defer l.Close(ctx)
 	return c.locked(ctx, e, l, argv)
 }
 
@@ -96,6 +96,7 @@ func (c *lockCommand) locked(ctx context.Context, e *cli.Env, l *kvlock.Lock, ar
 	}
 	deadline, err := l.Acquire(acquiring)
 	giveUp()
+	defer c.release(ctx, e, l, err == nil)
 	switch {
 	case err != nil && errors.Is(acquiring.Err(), context.DeadlineExceeded):
 		return e.Errorf("Error: the lock was not free within %v", max(c.timeout, c.try))
@@ -106,8 +107,15 @@ func (c *lockCommand) locked(ctx context.Context, e *cli.Env, l *kvlock.Lock, ar
 	}
 	c.say(e, "Starting handler '"+strings.Join(argv, " ")+"'")
 	lost, err := runHolding(ctx, l, c.command(e, argv), deadline)
-	c.say(e, "Cleanup succeeded")
 	return c.status(ctx, e, lost, err)
+}
+
+func (c *lockCommand) release(ctx context.Context, e *cli.Env, l *kvlock.Lock, held bool) {
+	if released := l.Close(ctx); held && released {
+		c.say(e, "Cleanup succeeded")
+	} else if held {
+		e.Errorf("Warning: the lock could not be released, so its next holder waits for the session to expire (docs/locks.md)")
+	}
 }
 
 func (c *lockCommand) say(e *cli.Env, text string) {

@@ -126,15 +126,18 @@ func (l *Lock) createSession(ctx context.Context) error {
 	return nil
 }
 
-// Close releases the lock and ends the session, even if ctx has ended. A holder waits for an agent that restarts, since
-// its successor would otherwise have to wait for the session to expire.
-func (l *Lock) Close(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
+// Close releases the lock and ends the session, even if ctx has ended. A holder rides out an outage here too, since its
+// successor would otherwise have to wait for the session to expire. The end of ctx shortens that to releaseLimit.
+func (l *Lock) Close(ctx context.Context) (released bool) {
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(releaseLimit, time.Until(l.deadline)))
 	defer cancel()
-	for transient(l.recipe.release(ctx, l.session)) && time.Now().Before(l.deadline) {
-		if backoff.Sleep(ctx, interval) != nil {
-			return
-		}
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(releaseLimit, cancel) })()
+	for again := true; again; {
+		attempt, end := context.WithTimeout(closing, releaseLimit)
+		released = !transient(l.recipe.release(attempt, l.session))
+		end()
+		again = !released && time.Now().Before(l.deadline) && backoff.Sleep(closing, interval) == nil
 	}
-	_ = l.cfg.Agent.Session().Destroy(ctx, l.session) // or else it expires
+	_ = l.cfg.Agent.Session().Destroy(closing, l.session) // or else it expires
+	return released
 }

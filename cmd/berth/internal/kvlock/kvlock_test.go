@@ -246,6 +246,25 @@ func TestHolder_ReleasesAfterARestart(t *testing.T) {
 	})
 }
 
+func TestHolder_ReleasesAfterAnOutageThatItMayRideOut(t *testing.T) {
+	for name, outage := range map[string]fault{"down": isDown, "hanging": hangs} {
+		eachKind(t, name, func(c *contest) {
+			c.setHealth("a", berth.StatusPassing)
+			holder := &contender{node: "a"}
+			holder.agent(works)
+			l, err := kvlock.Open(c.t.Context(), kvlock.Config{Agent: c.connect(holder), Prefix: "job", Limit: c.limit, Retries: new(120)})
+			testutil.NoError(c.t, err)
+			_, err = l.Acquire(c.t.Context())
+			testutil.NoError(c.t, err)
+			waiter := c.start("b", nil)
+			holder.agent(outage)
+			time.AfterFunc(100*time.Second, func() { holder.agent(works) })
+			testutil.Equal(c.t, l.Close(c.t.Context()), true)
+			c.after(time.Second, waiter, "holds")
+		})
+	}
+}
+
 func TestWaiter_OutlastsItsSession(t *testing.T) {
 	for name, outage := range outages {
 		eachKind(t, name, func(c *contest) {
