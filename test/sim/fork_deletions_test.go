@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"time"
 
@@ -69,6 +70,7 @@ func (s scene) deleteEverywhere(all deletions) {
 // accountFor checks that the report of a server that gives way has its deletions, and none that nobody has made.
 func (s scene) accountFor(all deletions, h *host, since uint64, found recovery.Salvage) {
 	report := strings.Join(found.Report, "\n") + "\n"
+	report = regexp.MustCompile(`-cas -modify-index \d+ `).ReplaceAllString(report, "")
 	planned, err := store.ReadBackup(s.dc.backup.archive)
 	testutil.NoError(s.t, err)
 	shared := since >= planned.Index // not with a new cluster, or a server that lagged

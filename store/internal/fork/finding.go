@@ -81,7 +81,7 @@ func written(s Server) string {
 		return "an unknown amount"
 	}
 	if !s.Complete { // one of the sides runs 0.5.0
-		return plain.Line(s.Writes.String()) + " (not counting all deletions)"
+		return plain.Line(s.Writes.String()) + " (not counting all deletions, until both sides are upgraded)"
 	}
 	return plain.Line(s.Writes.String())
 }
@@ -123,6 +123,8 @@ func remedy(all []side, joinTokens bool) string {
 	text += " That saves the other side's keys for `berth kv import`"
 	if joinTokens && slices.ContainsFunc(all, func(s side) bool { return !s.Counted }) {
 		text += ", but only from berth 0.5.0 on, so upgrade an older server before its join"
+	} else if joinTokens {
+		text += ", and a report that repeats its other changes"
 	}
 	return text + `; "Two clusters" in docs/recovery.md has more.`
 }

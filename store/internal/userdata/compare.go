@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"slices"
+	"strings"
 
 	"berth/internal/join/recovery"
 	"berth/store/state"
@@ -39,6 +40,8 @@ func (s Server) Inventory(r *state.Reader) recovery.Inventory {
 		if id := x.id(); x.lasts() && x.Index >= all[id].Index { // a key may be newer than the tombstone of its name as a prefix
 			x.Hash = x.hash()
 			all[id] = x.Row
+		} else if x.Kind == keys && !x.lasts() { // a lock must be neither overwritten nor deleted
+			all[id] = recovery.Row{Index: x.Index}
 		}
 	}
 	return all
@@ -70,10 +73,25 @@ func (x row) compare(other recovery.Baseline) difference {
 		return covered
 	case changedHere == changedThere, changedHere && other.Rows != nil && theirs.Hash == "" && x.Predates(other.Since):
 		return disputed
+	case changedHere && x.hasNamesake(other):
+		return disputed
 	case changedHere:
 		return onlyHere
 	}
 	return covered
+}
+
+// hasNamesake reports whether the other side has since given the object's unique name to another.
+func (x row) hasNamesake(other recovery.Baseline) bool {
+	if x.Name == "" || !slices.Contains([]string{policies, roles, queries}, x.Kind) {
+		return false
+	}
+	for _, theirs := range other.Rows {
+		if theirs.Kind == x.Kind && theirs.Key != x.Key && theirs.Index > other.Since && strings.EqualFold(theirs.Name, x.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 // change is a row that differs. For a deleted one it has the other side's description.

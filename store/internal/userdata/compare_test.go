@@ -53,6 +53,37 @@ func TestChanges(t *testing.T) {
 	}
 }
 
+func TestReport_SparesTheSideThatStays(t *testing.T) {
+	const one, two = "b0000000-0000-4000-8000-000000000001", "b0000000-0000-4000-8000-000000000002"
+	type rows = []state.Record
+	policy := func(id string) state.Record {
+		return state.Record{Policy: &berth.ACLPolicy{ID: id, Name: "app", CreateIndex: 6, ModifyIndex: 6}}
+	}
+	token := state.Record{Token: &berth.ACLToken{AccessorID: one, SecretID: one, CreateIndex: 7, ModifyIndex: 7}}
+	token.Token.Grants.Policies = []berth.ACLLink{{ID: one}}
+	held, session := key("k", "theirs", 6), state.Record{Session: &berth.Session{ID: one, Node: "agent"}}
+	held.KV.Session = one
+	for name, tc := range map[string]struct {
+		own, other rows
+		want, not  string
+	}{
+		"a later write":              {nil, rows{key("k", "", 2)}, "\nberth kv delete -cas -modify-index 2 k", "api"},
+		"a leading slash":            {nil, rows{key("/k", "", 2)}, "\napi DELETE 'kv/%2Fk?cas=2'", "berth kv"},
+		"a held key":                 {rows{key("k", "own", 7)}, rows{session, held}, "the other side has changed", "\n"},
+		"a policy's namesake":        {rows{policy(one), token}, rows{policy(two)}, "\n#   api PUT acl/policy", `"Policies":[`},
+		"a token that is only there": {nil, rows{token}, "\n#   berth acl token delete -accessor-id " + one, "\nberth"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var s Server
+			base := recovery.Baseline{Since: 5, Rows: s.Inventory(statetest.With(t, tc.other...))}
+			got := strings.Join(s.report(statetest.With(t, tc.own...), base), "\n")
+			if !strings.Contains(got, tc.want) || strings.Contains(got, tc.not) {
+				t.Errorf("want %q without %q in:\n%s", tc.want, tc.not, got)
+			}
+		})
+	}
+}
+
 func TestChanges_WithAnInventoryWithoutNames(t *testing.T) {
 	rows := recovery.Inventory{"older": {Hash: "2", Index: 2}, "newer": {Hash: "7", Index: 7}}
 	testutil.Equal(t, Server{}.Lacking(statetest.With(t), recovery.Baseline{Since: 5, Rows: rows}).String(), "1 deletion")

@@ -12,7 +12,6 @@ import (
 	"berth/internal/apitypes"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/recovery"
-	"berth/internal/text/plain"
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/snapshot"
@@ -38,14 +37,14 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 		return recovery.Salvage{}, err
 	}
 	r := machine.State().Whole()
-	changes := s.changes(r, other)
-	if len(changes) == 0 && len(s.Kinds(r)) == 0 {
+	report := s.report(r, other)
+	if len(report) == 0 && len(s.Kinds(r)) == 0 {
 		return recovery.Salvage{}, nil
 	}
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
 	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
-	out.Report = plain.Each(changes, func(c change) string { return s.entry(r, c, other) })
+	out.Report = report
 	for name, entries := range s.keyFiles(r, other) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}

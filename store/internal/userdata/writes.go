@@ -55,13 +55,14 @@ func (x row) isIn(other recovery.Baseline) bool {
 	return other.Rows[x.id()].Hash != "" || strings.HasPrefix(x.Key, berth.ACLReservedIDs) || other.Rows == nil && x.Predates(other.Since)
 }
 
-// link goes by the name for a new object, which gets another ID. One that the other side has deleted is left out.
+// link goes by the name for a new object, which gets another ID. One that the other side has deleted is left out,
+// and so is one whose name may stand for other rights there.
 func (s Server) link(r *state.Reader, rec state.Record, other recovery.Baseline) []berth.ACLLink {
 	switch x := s.classify(r, rec); {
 	case x.Kind == "":
 	case x.foreign || x.isIn(other):
 		return []berth.ACLLink{{ID: x.Key}}
-	case !x.Predates(other.Since):
+	case !x.Predates(other.Since) && !x.hasNamesake(other):
 		return []berth.ACLLink{{Name: x.Name}}
 	}
 	return nil

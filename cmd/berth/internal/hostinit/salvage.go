@@ -121,6 +121,8 @@ func (h *host) export(root *os.Root, dir string) error {
 	}
 	if len(saved.Report) > 0 {
 		saved.Files[recovery.ReportFile] = h.script(dir, saved)
+	}
+	if len(saved.Writes) > 0 {
 		h.say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
 	}
 	if next.Rows == nil {
@@ -157,7 +159,12 @@ func copyReport(content []byte) (file string, err error) {
 }
 
 const scriptHeader = `# Each command repeats a change that the cluster lacks. Review them, and run this file as root on this server.
-api() { printf %%s "$3" | curl -fsS -o /dev/null --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2" || { echo "Failed: $1 $2" >&2; false; }; }
+# It stops at the first that fails. To go on, remove the commands up to that one, and run it again.
+set -e
+api() {
+	out=$(printf %%s "$3" | curl -sS -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
+	[ "${out##* }" = 200 ] || { echo "Failed: $1 $2: $out" >&2; false; }
+}
 `
 
 func (h *host) script(dir string, saved recovery.Salvage) []byte {
@@ -178,7 +185,7 @@ func exports(next recovery.Baseline) []exportFile {
 			"overwrites the other side's changes of those keys:"
 	}
 	return []exportFile{
-		{recovery.ReportFile, "A report names each with the command that repeats it, revoked tokens first: these are valid again " +
+		{recovery.ReportFile, "A report names each difference with the command that repeats it, revoked tokens first: these are valid again " +
 			"until then. Review the report, and run it here:\n\n  sh "},
 		{recovery.NewKeysFile, "\n" + newKeys + command},
 		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
