@@ -71,7 +71,7 @@ func TestFigures_Backups(t *testing.T) {
 	for _, n := range [][2]int{{1, 3}, {1, 12}, {1, 100}, {8, 12}, {30, 100}} {
 		t.Run(fmt.Sprint("hosts=", n[0], "of", n[1]), func(t *testing.T) {
 			simulateEach(t, rackEnds, func(c *cluster, end func(*host)) {
-				took := c.timesToBackUp(n[0], n[1], min(15, 500/n[1]), end)
+				took := c.timesToBackUp(n[0], n[1], min(15, 150/n[0]), end)
 				c.t.Logf("the backup is in DNS after: median %v, worst %v", took[len(took)/2], took[len(took)-1])
 			})
 		})
