@@ -239,7 +239,7 @@ func (p localPeer) serveProgress(w http.ResponseWriter, r *http.Request) {
 	if p.formation.AskedByForeignLeader(r) {
 		progress.LastContact = -1
 	}
-	voters := consensus.Voters(operations{p.server}.members())
+	voters := consensus.Voters(operations(p).members())
 	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local(), Voters: voters})
 }
 
