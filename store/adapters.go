@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"errors"
+	"net"
 	"net/http"
 	"time"
 
@@ -113,3 +115,16 @@ func (a replicaAdapter) Lag() time.Duration  { return a.s.lastContact() }
 func (a replicaAdapter) Leader() string      { return a.s.Leader() }
 
 func (a replicaAdapter) Contact() (peersync.Contact, <-chan struct{}) { return a.s.live.watchContact() }
+
+// raftNetwork keeps a revoked server from asking for votes for good. A later cluster at those addresses would report a rival.
+type raftNetwork struct {
+	consensus.Network
+	revoked func() bool
+}
+
+func (a raftNetwork) DialRaft(addr string, timeout time.Duration) (net.Conn, error) {
+	if a.revoked() {
+		return nil, errors.New("this host's certificate is revoked")
+	}
+	return a.Network.DialRaft(addr, timeout)
+}

@@ -103,3 +103,14 @@ func TestRecover_RefusesWhileTheServerReadsItsLog(t *testing.T) {
 	}
 	simulate(t, plan{steps: []step{{operation: operation{t.Name(), prepare, run}, pause: time.Second}}})
 }
+
+// The removed server stays on, and its former peers' addresses come to belong to a new cluster.
+func TestRemovedServer_DoesNotCallALaterCluster(t *testing.T) {
+	remove := operation{"a dead server is removed", voters(3), func(s scene) {
+		h := s.dc.servers()[2]
+		defer h.down(powerOff)()
+		s.remove(h)
+	}}
+	found := operation{"clients found a cluster", beforeMistake, func(s scene) { s.fork(scene.foundBesideServers, false) }}
+	simulate(t, plan{steps: []step{{operation: remove, pause: time.Second}, {operation: found, pause: time.Second}}})
+}
