@@ -135,6 +135,7 @@ func (s scene) cutOff(h *host) *host {
 }
 
 func (s scene) continueAlone(h *host) *host {
+	s.await("start "+h.String(), func() error { return holds(h.history() != "", "it has yet to read its cluster's ID") })
 	before := h.history()
 	s.recoverAt(h, recovery.Continue, func(now recovery.Survey) bool { return clusterid.Supersedes(now.Self().Cluster, before) })
 	return h
