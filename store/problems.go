@@ -49,8 +49,15 @@ func (s *Store) ClusterFindings() []problems.Finding {
 
 // Voters asks the servers, and returns the IDs in the newest log: one that lost its vote while it was off does not know that.
 func (s *Store) Voters(ctx context.Context) []string {
+	down, _ := s.live.Hosts()
+	addrs := s.directory.AliveServers()
+	for _, srv := range s.directory.Indexed().Servers {
+		if slices.Contains(down.Failed, srv.Name) { // gossip reaches it by way of others, but a request would only time out
+			addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == srv.Addr })
+		}
+	}
 	var newest lag.Status
-	for _, status := range lag.NewSurveyor(s.rpc).Survey(ctx, nil, s.directory.AliveServers()...) {
+	for _, status := range lag.NewSurveyor(s.rpc).Survey(ctx, nil, addrs...) {
 		if cmp.Or(cmp.Compare(status.LastTerm, newest.LastTerm), cmp.Compare(status.LastIndex, newest.LastIndex)) > 0 {
 			newest = status
 		}
