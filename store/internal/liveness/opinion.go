@@ -65,9 +65,9 @@ func (m *Monitor) askLeader(ctx context.Context) {
 
 // takeOpinions confirms what a second agent agrees with. A leader that misses all hosts goes by its own calls.
 func (m *Monitor) takeOpinions() {
-	names := m.opinions.Drain()
-	if len(m.having(func(h *host) bool { return !h.gone() && !h.overdue })) == 0 {
-		names = append(names, m.having(func(h *host) bool { return h.mute })...)
+	names, mute := m.opinions.Drain(), m.having(func(h *host) bool { return h.mute })
+	if len(mute) > 0 && len(m.having(func(h *host) bool { return !h.gone() && !h.overdue })) == 0 {
+		names = append(names, mute...)
 	}
 	for _, name := range names {
 		if h := m.host(name); h != nil && h.overdue {

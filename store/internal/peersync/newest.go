@@ -70,7 +70,7 @@ func (s *source) observe(e evidence) {
 	} else if s.vouchedSince.IsZero() {
 		s.vouchedSince = time.Now()
 	}
-	if !s.heard && s.standing(e) == inFlight {
+	if !s.heard && s.silentFor(e) < inFlightFor && s.standing(e) == inFlight { // a later standing costs an overlay
 		s.recorded = markRows(e.replica.Read(), s.node.Name)
 	}
 }
