@@ -29,8 +29,10 @@ type host struct {
 	confirmed   bool      // it has failed, and has not responded since
 	backAt      time.Time // it has responded again, but has not reported its instances yet
 
-	hails []func() (answered bool) // by this agent as the leader, since missedSince
-	mute  bool                     // it is overdue, and has answered none of them
+	hails        []func() (answered bool) // by this agent as the leader, since missedSince
+	hailed       time.Time                // when the last of them was sent
+	hailsExpired bool                     // and no other agent has doubted the host since
+	mute         bool                     // it is overdue, and has answered none of them
 
 	underSuspicion bool // its next call is urgent
 	spreads        bool // if it misses that, the other agents are told
@@ -49,7 +51,7 @@ func (h *host) hasAccepted() bool { return h.acceptedAt != "" && h.acceptedAt ==
 
 func (h *host) clear() {
 	h.confirmed, h.missedSince, h.silent, h.overdue = false, time.Time{}, false, false
-	h.hails, h.mute, h.agreed = nil, false, false
+	h.hails, h.hailsExpired, h.mute, h.agreed = nil, false, false, false
 }
 
 // observe takes the host's entry in gossip, which is zero if there is none.

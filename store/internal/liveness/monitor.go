@@ -297,6 +297,8 @@ func (m *Monitor) takeSuspicions() {
 		if h != nil && h.missedSince.IsZero() && !h.gone() {
 			h.spreads = !s.rumour && (h.spreads || !h.underSuspicion)
 			h.underSuspicion = true
+		} else if h != nil && s.rumour {
+			h.hailsExpired = false
 		}
 	}
 }

@@ -43,7 +43,7 @@ type world struct {
 	leads               bool
 	leaderMisses        []string
 	recorded            []Recorded
-	connections         int
+	connections, hails  int
 	spread, reconnected []string
 }
 
@@ -138,6 +138,8 @@ func (w *world) Connect(ctx context.Context, addr string) error {
 
 func (w *world) Hail(name string) func() bool {
 	answered := w.Acknowledges(name, "")
+	defer w.lock()()
+	w.hails++
 	return func() bool { return answered }
 }
 

@@ -19,14 +19,18 @@ const asksPerInterval = 4
 const maxHails = 4
 
 // hail follows each call. With it, the leader tells a dead host from one that has only lost some of its links.
+// Its answers grow old. Since a link may stay broken for good, only another agent's doubt then starts a new round.
 func (m *Monitor) hail(h *host) {
 	switch {
+	case h.hailsExpired:
+	case len(h.hails) > 0 && time.Since(h.hailed) > 2*m.cfg.Grace:
+		h.hails, h.mute, h.hailsExpired = nil, false, true
 	case slices.ContainsFunc(h.hails, func(answered func() bool) bool { return answered() }):
 		h.mute = false
 	case len(h.hails) == maxHails:
 		h.mute = h.overdue
 	case h.missing() && h.hasAccepted() && time.Since(h.missedSince) >= m.cfg.Interval && m.cfg.Leads():
-		h.hails = append(h.hails, m.cfg.Gossip.Hail(h.name))
+		h.hails, h.hailed = append(h.hails, m.cfg.Gossip.Hail(h.name)), time.Now()
 	}
 }
 
@@ -37,10 +41,13 @@ func (h *host) needsOpinion(now time.Time) bool {
 
 // Agree is the leader's side of Config.AskLeader. It returns those of another agent's overdue hosts that it misses too.
 func (m *Monitor) Agree(overdue []string) (agreed []string) {
-	for _, name := range m.statuses.Load().mute {
-		if slices.Contains(overdue, name) {
+	now := m.statuses.Load()
+	for _, name := range overdue {
+		if slices.Contains(now.mute, name) {
 			agreed = append(agreed, name)
 			m.opinions.Put(name)
+		} else if slices.Contains(now.Silent, name) {
+			m.Rumour(name)
 		}
 	}
 	return agreed

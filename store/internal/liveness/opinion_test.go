@@ -47,3 +47,21 @@ func TestOpinion_TheLeaderSparesAHostThatAnswersAHail(t *testing.T) {
 		testutil.Equal(t, w.monitor.Agree([]string{"a"}), []string(nil))
 	})
 }
+
+func TestOpinion_TheLeaderHailsAgainForALaterQuestion(t *testing.T) {
+	for _, diesLater := range []bool{true, false} {
+		simulate(t, func(w *world, a *peer) {
+			w.add("b")
+			w.leads = true
+			w.start()
+			a.drops, a.ignoresPings = true, !diesLater
+			w.monitor.Doubt("a")
+			w.pass(time.Hour)
+			testutil.Equal(t, w.hails <= maxHails, true)
+			a.ignoresPings = diesLater
+			testutil.Equal(t, w.monitor.Agree([]string{"a"}), []string(nil))
+			w.pass(grace + interval)
+			testutil.Equal(t, len(w.monitor.Agree([]string{"a"})) > 0, diesLater)
+		})
+	}
+}
