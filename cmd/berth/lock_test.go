@@ -31,6 +31,15 @@ func TestLock_RunsTheCommandAndCleansUp(t *testing.T) {
 	testutil.Equal(t, s.run(t, "", "lock", "-n", "3", "app/sem", "echo", "in").stdout, "in\n")
 }
 
+func TestLock_SaysWhenNoSessionLastsForTheRetries(t *testing.T) {
+	s := newFakeStore(t)
+	testutil.Equal(t, s.run(t, "", "lock", "-monitor-retry=86392", "app", "echo in"), result{0, "in\n", ""})
+	r := s.run(t, "", "lock", "-monitor-retry=999999", "app", "echo in")
+	if r.status != 0 || r.stdout != "in\n" || !strings.Contains(r.stderr, "counts as 86392") {
+		t.Errorf("got %+v", r)
+	}
+}
+
 // TestLock_Excludes: a second client waits for the first, until its timeout.
 func TestLock_Excludes(t *testing.T) {
 	for _, n := range []int{1, 2} {

@@ -84,6 +84,10 @@ func (c *lockCommand) config(e *cli.Env, args []string) kvlock.Config {
 	if e.Flags.Given("monitor-retry") {
 		cfg.Retries = &c.retry
 	}
+	if most := cfg.MaxRetries(); c.retry > most {
+		e.Errorf("Warning: -monitor-retry counts as %d, since a session lasts a day at most. "+
+			"If this holder dies, the next one waits four days; fewer retries shorten that (docs/locks.md)", most)
+	}
 	return cfg
 }
 

@@ -24,8 +24,8 @@ func (c Config) claim(ctx context.Context, key string, flags uint64, session str
 		return false, err
 	}
 	if len(entries) > 0 && entries[0].Session == "" {
-		if _, lease := readNote(entries[0].Value); lease > 0 {
-			return false, c.block(ctx, key, flags, lease-maxDelay)
+		if _, lease := readNote(entries[0].Value); lease > maxDelay {
+			return false, c.block(ctx, key, flags, min(lease, maxLease)-maxDelay)
 		}
 	}
 	var note []byte
@@ -36,9 +36,11 @@ func (c Config) claim(ctx context.Context, key string, flags uint64, session str
 }
 
 // block gives a key to a session that nobody renews. So the servers keep the time, even if this contender gives up.
+// The last minute is that session's lock delay, which also outlasts this host.
 func (c Config) block(ctx context.Context, key string, flags uint64, rest time.Duration) error {
+	ttl := max(rest-maxDelay, min(c.lease(), maxDelay)) // session_ttl_min may refuse less
 	session, err := c.Agent.Session().Create(ctx, client.SessionOptions{
-		Name: "berth lock: the rest of a former holder's lease", TTL: ttl(max(rest, maxDelay)), LockDelay: "0s",
+		Name: "berth lock: the rest of a former holder's lease", TTL: ttl.String(), LockDelay: min(rest, maxDelay).String(),
 		Behavior: berth.SessionDelete, NodeChecks: []string{},
 	})
 	if err != nil {
@@ -48,12 +50,4 @@ func (c Config) block(ctx context.Context, key string, flags uint64, rest time.D
 		return err
 	}
 	return c.Agent.Session().Destroy(ctx, session) // the lock delay goes on
-}
-
-// ttl is that of a session which lasts at least for d. Beyond the servers' limit, it never expires.
-func ttl(d time.Duration) string {
-	if d > 24*time.Hour {
-		return ""
-	}
-	return d.String()
 }

@@ -12,7 +12,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"path"
 	"strings"
@@ -25,7 +24,8 @@ import (
 
 const (
 	minLease = 15 * time.Second
-	maxDelay = time.Minute // servers cap lock delays at this
+	maxLease = 24 * time.Hour // servers refuse a longer TTL
+	maxDelay = time.Minute    // servers cap lock delays at this
 
 	interval     = time.Second // between a holder's renewals, and after a failed request
 	releaseLimit = 10 * time.Second
@@ -48,12 +48,15 @@ type Config struct {
 	OnOutage func(error)
 }
 
+// MaxRetries is the most that a session has time for.
+func (c Config) MaxRetries() int { return int((maxLease-c.StopTime)/interval) - 2 }
+
 // lease is the session's TTL. It leaves time for the retries, and a renewal before and after them.
 func (c Config) lease() time.Duration {
 	if c.Retries == nil {
 		return minLease
 	}
-	retries := time.Duration(min(max(*c.Retries, 0), math.MaxInt32))
+	retries := time.Duration(min(max(*c.Retries, 0), c.MaxRetries()))
 	return max((retries+2)*interval+c.StopTime, minLease)
 }
 
@@ -111,7 +114,7 @@ func Open(ctx context.Context, cfg Config) (*Lock, error) {
 
 func (l *Lock) createSession(ctx context.Context) error {
 	lease := l.cfg.lease()
-	o := client.SessionOptions{Name: l.cfg.Name, TTL: ttl(lease), LockDelay: min(lease, maxDelay).String()}
+	o := client.SessionOptions{Name: l.cfg.Name, TTL: lease.String(), LockDelay: min(lease, maxDelay).String()}
 	if l.cfg.Limit > 1 && lease <= maxDelay {
 		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind, unless that has a note
 	}
@@ -134,9 +137,10 @@ func (l *Lock) Close(ctx context.Context) (released bool) {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(releaseLimit, cancel) })()
 	for again := true; again; {
 		attempt, end := context.WithTimeout(closing, releaseLimit)
-		released = !transient(l.recipe.release(attempt, l.session))
+		err := l.recipe.release(attempt, l.session)
 		end()
-		again = !released && time.Now().Before(l.deadline) && backoff.Sleep(closing, interval) == nil
+		released = err == nil
+		again = transient(err) && time.Now().Before(l.deadline) && backoff.Sleep(closing, interval) == nil
 	}
 	_ = l.cfg.Agent.Session().Destroy(closing, l.session) // or else it expires
 	return released

@@ -127,6 +127,18 @@ func (c *contest) start(node string, retries *int) *contender {
 	return x
 }
 
+// acquire leaves the rest to its caller.
+func (c *contest) acquire(node string, retries int) (*contender, *kvlock.Lock) {
+	c.setHealth(node, berth.StatusPassing)
+	x := &contender{node: node}
+	x.agent(works)
+	l, err := kvlock.Open(c.t.Context(), kvlock.Config{Agent: c.connect(x), Prefix: "job", Limit: c.limit, Retries: &retries})
+	testutil.NoError(c.t, err)
+	_, err = l.Acquire(c.t.Context())
+	testutil.NoError(c.t, err)
+	return x, l
+}
+
 func (c *contest) after(d time.Duration, x *contender, phase string) {
 	c.t.Helper()
 	time.Sleep(d)
@@ -223,8 +235,38 @@ func TestLongLease_EndsWithoutALastingWaiter(t *testing.T) {
 		c.start("a", new(120)).agent(isDown)
 		time.Sleep(200 * time.Second)
 		c.start("b", nil).stop()
-		time.Sleep(70 * time.Second)
+		time.Sleep(80 * time.Second)
 		c.after(0, c.start("c", nil), "holds")
+	})
+}
+
+func TestLongLease_IsNeverEndless(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		c.start("a", new(math.MaxInt))
+		_, sessions := c.state.Read().Sessions(nil, "a")
+		testutil.Equal(c.t, sessions[0].TTL, "24h0m0s")
+	})
+}
+
+func TestLongLease_OutlastsTheHostThatBlocksTheKey(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		holder, blocker := c.start("a", new(110)), c.start("b", nil)
+		holder.agent(hangs)
+		c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "a"}})
+		time.Sleep(66 * time.Second)
+		blocker.stop()
+		c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "b"}})
+		c.after(66*time.Second, c.start("c", nil), "holds")
+	})
+}
+
+func TestHolder_KnowsOfARefusedRelease(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		holder, l := c.acquire("a", 120)
+		holder.agent(responds(http.StatusForbidden))
+		began := time.Now()
+		testutil.Equal(c.t, l.Close(c.t.Context()), false)
+		testutil.Equal(c.t, time.Since(began), time.Duration(0))
 	})
 }
 
@@ -249,13 +291,7 @@ func TestHolder_ReleasesAfterARestart(t *testing.T) {
 func TestHolder_ReleasesAfterAnOutageThatItMayRideOut(t *testing.T) {
 	for name, outage := range map[string]fault{"down": isDown, "hanging": hangs} {
 		eachKind(t, name, func(c *contest) {
-			c.setHealth("a", berth.StatusPassing)
-			holder := &contender{node: "a"}
-			holder.agent(works)
-			l, err := kvlock.Open(c.t.Context(), kvlock.Config{Agent: c.connect(holder), Prefix: "job", Limit: c.limit, Retries: new(120)})
-			testutil.NoError(c.t, err)
-			_, err = l.Acquire(c.t.Context())
-			testutil.NoError(c.t, err)
+			holder, l := c.acquire("a", 120)
 			waiter := c.start("b", nil)
 			holder.agent(outage)
 			time.AfterFunc(100*time.Second, func() { holder.agent(works) })
