@@ -172,3 +172,36 @@ func TestVersions_ACLsWaitForOldAgents(t *testing.T) {
 	c.says(oldest, "maint -enable", false, "403")
 	c.says(server, "health", true)
 }
+
+// A leader of 0.5.0 gives no second opinion, and its clients ask for none. Both releases exchange instances without a leader.
+func TestVersions_NamesFollowFailuresBesideTheLastRelease(t *testing.T) {
+	t.Parallel()
+	for _, oldHosts := range [][]int{{0, 2}, {1, 3}} {
+		t.Run(fmt.Sprint(oldHosts), func(t *testing.T) {
+			beside(t)
+			c := newCluster(t, options{servers: 1, clients: 3, stopped: true, configure: likeInit})
+			c.certify()
+			for _, i := range oldHosts {
+				c.hosts[i].binary = testrelease.Binary(t, testrelease.Sixth)
+			}
+			for _, h := range c.hosts {
+				h.Start()
+			}
+			server, a, b, primary := c.hosts[0], c.hosts[1], c.hosts[2], c.hosts[3]
+			c.deploy(primary, "web", `"Port":80`)
+			c.deploy(a, "web", `"Port":80,"Meta":{"dns_backup":"true"}`)
+			for _, h := range c.hosts {
+				c.answers(h, rackName, primary.addr())
+			}
+			c.unplug([]*host{primary})
+			for _, h := range []*host{server, a, b} {
+				c.answers(h, rackName, a.addr())
+			}
+			server.Kill()
+			c.deploy(a, "db", `"Port":80`)
+			c.deploy(b, "web", `"Port":80`)
+			c.answers(a, rackName, b.addr())
+			c.answers(b, "db.service.consul", a.addr())
+		})
+	}
+}
