@@ -43,3 +43,14 @@ func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
 	a.sh("berth kv get only >/dev/null")
 	a.await("berth doctor | grep -c exported || true", "^0")
 }
+
+func TestRecover_AnExportOfCorruptFilesFailsNoJoin(t *testing.T) {
+	a, b := forked(t, "")
+	line := a.serverLine()
+	b.refuses("mkdir /run/small; mount -t tmpfs -o size=4k tmpfs /run/small; export TMPDIR=/run/small; "+line, "no space left")
+	b.sh("find /var/lib/berth/before-init-*/raft -type f -exec shred -n 1 -x {} +")
+	b.says(strings.TrimSuffix(line, " -server"), "(?s)Warning: .* is not exported.*b is a server")
+	a.await("berth doctor || true", "former data of b is not exported")
+	b.sh("rm -r /var/lib/berth/before-init-*")
+	a.await("berth doctor | grep -c exported || true", "^0")
+}

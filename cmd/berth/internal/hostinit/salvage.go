@@ -125,7 +125,7 @@ func (h *host) export(root *os.Root, dir string) error {
 	if len(saved.Writes) > 0 {
 		h.say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
 	}
-	if next.Rows == nil {
+	if next.Rows == nil && next.Since > 0 {
 		h.say("Warning: the two sides could not be compared. Tokens and other data that only this side has deleted are back.")
 	}
 	for _, file := range exports(next) {
