@@ -100,6 +100,9 @@ func cause(all []side) string {
 	if len(old) > 0 {
 		text += ", and the old data on " + strings.Join(old, ", ") + " stays apart"
 	}
+	if slices.ContainsFunc(all, func(s side) bool { return clusterid.Origin(s.Cluster) != clusterid.Origin(all[0].Cluster) }) {
+		text += ". A recovery without a backup has started a new, empty cluster, so each side resolves only the names of its own hosts"
+	}
 	return text
 }
 

@@ -34,3 +34,12 @@ func TestFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestCause_ARecoveryWithoutABackup(t *testing.T) {
+	now := time.Unix(1_800_000_000, 0)
+	old := clusterid.Successor("")
+	empty := clusterid.Restored(clusterid.Successor(old), clusterid.Point{Time: now}, now, nil)
+	got := cause([]side{{Server{Cluster: empty}, []string{"a"}}, {Server{Cluster: old}, []string{"b"}}})
+	testutil.Equal(t, got, "the cluster was recovered on a, and the old data on b stays apart. A recovery without a backup "+
+		"has started a new, empty cluster, so each side resolves only the names of its own hosts")
+}
