@@ -58,7 +58,7 @@ const (
 )
 
 func (x row) compare(other recovery.Baseline) difference {
-	theirs := other.Rows[x.id()]
+	theirs := x.counterpart(other.Rows)
 	changedHere, changedThere := x.Index > other.Since, theirs.Index > other.Since
 	switch {
 	case !x.lasts(), other.Rows == nil && !changedHere:
@@ -79,6 +79,20 @@ func (x row) compare(other recovery.Baseline) difference {
 		return onlyHere
 	}
 	return covered
+}
+
+// counterpart returns the other side's row. For a missing key, that is the newest tombstone of it or of a tree above it.
+func (x row) counterpart(rows recovery.Inventory) recovery.Row {
+	theirs, key := rows[x.id()], x.Key
+	for i := 1; x.Kind == keys && theirs.Hash == "" && i < len(key); i++ {
+		if x.Key = key[:i]; key[i-1] != '/' && key[i] != '/' { // a tombstone does not say whether it is that of a prefix
+			continue
+		}
+		if above := rows[x.id()]; above.Kind == deletions && above.Index > theirs.Index {
+			theirs = above
+		}
+	}
+	return theirs
 }
 
 // hasNamesake reports whether the other side has since given the object's unique name to another.
@@ -143,9 +157,15 @@ func deletionsOf(kind string) string {
 }
 
 // Lacking counts the changes of a state that the other side lacks.
-func (s Server) Lacking(r *state.Reader, other recovery.Baseline) (writes recovery.Writes) {
-	for _, c := range s.changes(r, other) {
-		writes = writes.With(c.what(), 1)
+func (s Server) Lacking(r *state.Reader, other recovery.Baseline) recovery.Writes {
+	return count(s.changes(r, other), other.Since)
+}
+
+func count(changes []change, since uint64) (writes recovery.Writes) {
+	for _, c := range changes {
+		if c.difference == deleted || c.Index > since { // else only the other side has changed or deleted it
+			writes = writes.With(c.what(), 1)
+		}
 	}
 	return writes
 }

@@ -28,7 +28,7 @@ func TestChanges(t *testing.T) {
 		"revoked":                     {nil, token(one, 2, 2), "1 revoked token", "1 revoked token", 1},
 		"revoked, and changed there":  {nil, token(one, 2, 7), "1 revoked token", "1 revoked token", 1},
 		"changed, and revoked there":  {token(one, 2, 7), nil, "1 token", "1 token", 0},
-		"each has revoked one":        {token(one, 2, 2), token(two, 2, 2), "1 revoked token", "1 revoked token, 1 token", 1},
+		"each has revoked one":        {token(one, 2, 2), token(two, 2, 2), "1 revoked token", "1 revoked token", 1},
 		"both changed at one index":   {token(one, 2, 7), token(one, 2, 7), "1 token", "1 token", 0},
 		"deleted, and changed there":  {nil, rows{edited}, "1 deleted key", "1 deleted key", 0},
 		"created there":               {nil, token(one, 6, 6), "nothing", "nothing", 0},
@@ -76,7 +76,8 @@ func TestReport_SparesTheSideThatStays(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var s Server
 			base := recovery.Baseline{Since: 5, Rows: s.Inventory(statetest.With(t, tc.other...))}
-			got := strings.Join(s.report(statetest.With(t, tc.own...), base), "\n")
+			own := statetest.With(t, tc.own...)
+			got := strings.Join(s.report(own, s.changes(own, base), base), "\n")
 			if !strings.Contains(got, tc.want) || strings.Contains(got, tc.not) {
 				t.Errorf("want %q without %q in:\n%s", tc.want, tc.not, got)
 			}

@@ -14,7 +14,7 @@ import (
 )
 
 // report ends with the other side's new tokens. An earlier report may have given both sides one that was then revoked here.
-func (s Server) report(r *state.Reader, other recovery.Baseline) []string {
+func (s Server) report(r *state.Reader, changes []change, other recovery.Baseline) []string {
 	var theirs []string
 	for _, x := range other.Rows {
 		if x.Kind != tokens || other.Since == 0 || x.Predates(other.Since) {
@@ -26,7 +26,7 @@ func (s Server) report(r *state.Reader, other recovery.Baseline) []string {
 		}
 	}
 	slices.Sort(theirs)
-	return append(plain.Each(s.changes(r, other), func(c change) string { return s.entry(r, c, other) }), theirs...)
+	return append(plain.Each(changes, func(c change) string { return s.entry(r, c, other) }), theirs...)
 }
 
 // entry names a change in a comment, followed by the commands that repeat it. These are comments too if they would undo a

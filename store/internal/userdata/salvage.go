@@ -37,25 +37,25 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 		return recovery.Salvage{}, err
 	}
 	r := machine.State().Whole()
-	report := s.report(r, other)
+	changes := s.changes(r, other)
+	report := s.report(r, changes, other)
 	if len(report) == 0 && len(s.Kinds(r)) == 0 {
 		return recovery.Salvage{}, nil
 	}
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
-	out := recovery.Salvage{Writes: s.Lacking(r, other), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
-	out.Report = report
-	for name, entries := range s.keyFiles(r, other) {
+	out := recovery.Salvage{Writes: count(changes, other.Since), Report: report, Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
+	for name, entries := range keyFiles(r, changes) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}
 	return out, err
 }
 
-func (s Server) keyFiles(r *state.Reader, other recovery.Baseline) map[string][]berth.KVEntry {
+func keyFiles(r *state.Reader, changes []change) map[string][]berth.KVEntry {
 	files := map[string][]berth.KVEntry{}
 	names := map[difference]string{onlyHere: recovery.NewKeysFile, disputed: recovery.DisputedKeysFile}
-	for x := range s.rows(r) {
-		if name := names[x.compare(other)]; x.rec.KV != nil && name != "" {
+	for _, x := range changes {
+		if name := names[x.difference]; x.rec.KV != nil && name != "" {
 			files[name] = append(files[name], *x.rec.KV)
 		}
 	}

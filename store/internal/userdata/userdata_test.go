@@ -29,14 +29,23 @@ func TestLacking(t *testing.T) {
 		key("both", "other", 6), key("imported", "1", 8), key("outdated", "2", 8), deleted("deleted there"),
 		key("restored there", "1", 2), key("deleted here", "1", 2)))}
 	in := func(file string) []string {
-		return plain.Each(s.keyFiles(own, other)[file], func(kv berth.KVEntry) string { return kv.Key })
+		return plain.Each(keyFiles(own, s.changes(own, other))[file], func(kv berth.KVEntry) string { return kv.Key })
 	}
 	testutil.Equal(t, in(recovery.NewKeysFile), []string{"added", "changed"})
 	testutil.Equal(t, in(recovery.DisputedKeysFile), []string{"both", "missing", "restored there"})
 	testutil.Equal(t, len(in(recovery.AllKeysFile)), 10)
-	testutil.Equal(t, s.Lacking(own, other).String(), "1 deleted key, 5 keys")
+	testutil.Equal(t, s.Lacking(own, other).String(), "1 deleted key, 3 keys")
 	for since, want := range map[uint64]string{0: "9 keys", 5: "1 deletion, 4 keys", 7: "nothing"} {
 		testutil.Equal(t, s.Lacking(own, recovery.Baseline{Since: since}).String(), want)
+	}
+}
+
+func TestCompare_WithADeletedTree(t *testing.T) {
+	var s Server
+	for prefix, want := range map[string]difference{"a/": disputed, "a/bc": disputed, "a/b": onlyHere} {
+		other := statetest.With(t, state.Record{Tombstone: &state.Tombstone{Key: prefix, Index: 7}})
+		got := s.classify(nil, key("a/bc/d", "", 6)).compare(recovery.Baseline{Since: 5, Rows: s.Inventory(other)})
+		testutil.Equal(t, got, want)
 	}
 }
 
