@@ -25,7 +25,7 @@ func (s Server) Written(r *state.Reader, since uint64, theirs Census) (writes re
 	}
 	for _, kind := range inOrder {
 		for bucket, n := range theirs[kind] {
-			if gone := n - present[kind+bucket]; gone > 0 && r.Index() >= since { // else this server has only lagged
+			if gone := n - present[kind+bucket]; gone > 0 && r.Index() >= since && inherits(r, kind, since) { // else it never had them
 				writes = writes.With(deletionsOf(kind), gone)
 			}
 		}

@@ -126,7 +126,8 @@ func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []change
 		}
 	}
 	for id, theirs := range other.Rows {
-		if !present[id] && theirs.Hash != "" && theirs.Predates(min(other.Since, r.Index())) { // this server may have lagged
+		common := theirs.Hash != "" && theirs.Predates(min(other.Since, r.Index())) // this server may have lagged
+		if common && !present[id] && inherits(r, theirs.Kind, other.Since) {
 			list = append(list, change{row{Row: theirs}, deleted})
 		}
 	}
@@ -139,10 +140,14 @@ func (c change) rank() int {
 	switch {
 	case c.difference != deleted:
 		return slices.Index(inOrder, c.Kind)
-	case c.Kind != tokens:
+	case !c.revokes():
 		return -1
 	}
 	return -2
+}
+
+func (c change) revokes() bool {
+	return c.difference == deleted && (c.Kind == tokens || c.Kind == joinTokens)
 }
 
 func (c change) what() string {
@@ -153,7 +158,8 @@ func (c change) what() string {
 }
 
 func deletionsOf(kind string) string {
-	return cmp.Or(map[string]string{tokens: "revoked tokens", deletions: deletions, "": deletions}[kind], "deleted "+kind)
+	special := map[string]string{tokens: "revoked tokens", joinTokens: "revoked join tokens", deletions: deletions, "": deletions}
+	return cmp.Or(special[kind], "deleted "+kind)
 }
 
 // Lacking counts the changes of a state that the other side lacks.

@@ -50,6 +50,7 @@ func (x row) deletion() string {
 	}
 	return cmp.Or(map[string]string{
 		tokens:      "berth acl token delete -accessor-id " + plain.Shell(x.Key),
+		joinTokens:  "berth join-token revoke " + plain.Shell(x.Key),
 		roles:       "berth acl role delete -id " + plain.Shell(x.Key),
 		policies:    "berth acl policy delete -id " + plain.Shell(x.Key),
 		keys:        fmt.Sprintf("berth kv delete -cas -modify-index %d %s", x.Index, plain.Operand(x.Key)),

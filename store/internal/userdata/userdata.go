@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/apitypes"
+	"berth/internal/join/jointoken"
 	"berth/internal/join/recovery"
 	"berth/internal/setting"
 	"berth/store/internal/hosttoken"
@@ -35,11 +36,12 @@ const (
 	tokens, policies, roles         = "tokens", "policies", "roles"
 	queries, domainNames, failovers = "prepared queries", "domains", "failovers"
 	externals, autopilot            = "external services", "autopilot settings"
+	joinTokens                      = "join tokens"
 	deletions                       = "deletions" // of keys, for as long as their tombstones last
 )
 
 // inOrder has each kind after those that it may refer to.
-var inOrder = []string{policies, roles, tokens, domainNames, failovers, queries, externals, autopilot, keys}
+var inOrder = []string{policies, roles, tokens, joinTokens, domainNames, failovers, queries, externals, autopilot, keys}
 
 // Kinds lists the kinds of data in a state.
 func (s Server) Kinds(r *state.Reader) (kinds []string) {
@@ -95,6 +97,9 @@ func (s Server) classify(r *state.Reader, rec state.Record) row {
 		index, _ := r.NodeServices(nil, n.Name)
 		is(externals, n.Name, "", n.CreateIndex, index)
 		x.foreign = n.Name == s.Node || n.ID != "" && r.Check(n.Name, berth.NodeHealthCheckID) != nil
+	case t != nil && jointoken.Is(t.Description, t.Local, t.Expires != 0):
+		is(joinTokens, t.AccessorID, t.Description, t.CreateIndex, t.CreateIndex)
+		x.remade = true
 	case t != nil:
 		is(tokens, t.AccessorID, t.Description, t.CreateIndex, t.ModifyIndex)
 		x.remade = t.SecretID == s.InitialToken
@@ -112,6 +117,17 @@ func (s Server) classify(r *state.Reader, rec state.Record) row {
 		x.Created = 0
 	}
 	return x
+}
+
+// inherits reports whether a state began with the common rows of a kind. A recovery from a backup drops the tokens of `berth init`.
+func inherits(r *state.Reader, kind string, since uint64) bool {
+	if kind != joinTokens {
+		return true
+	}
+	_, all := r.ACLTokens(nil, 0)
+	return slices.ContainsFunc(all, func(t *berth.ACLToken) bool {
+		return t.CreateIndex <= since && hosttoken.MadeByInit(state.Record{Token: t})
+	})
 }
 
 // ownsACL is false if the shared objects are copies from the primary datacenter.
