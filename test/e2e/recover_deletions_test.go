@@ -29,13 +29,15 @@ const (
 			acl/policy/name/old acl/policy/name/new acl/role/name/old acl/role/name/new query/old/explain query/new/explain \
 			catalog/node/rds health/node/rds operator/autopilot/configuration; do
 			api GET "$path?pretty" 2>&1 | grep -vE '"(ID|Hash|CreateTime|.*Index)"'
-		done; berth kv get -recurse; berth domain list; api GET 'failover?pretty' | grep '"Service"' || true`
+		done; berth kv get -recurse | sed /^berth-repeated/d; berth domain list; api GET 'failover?pretty' | grep '"Service"' || true`
 )
+
+var reportFile = regexp.MustCompile(`\S+/differences.sh`)
 
 // repeats runs the report that a command has named, and returns it.
 func (m *machine) repeats(out string) string {
 	m.t.Helper()
-	file := regexp.MustCompile(`\S+/differences.sh`).FindString(out)
+	file := reportFile.FindString(out)
 	testutil.Equal(m.t, strings.HasPrefix(file, "/var/lib/berth/"), false) // the agent's user could replace it there
 	m.sh(". " + file)
 	return m.sh("cat " + file)

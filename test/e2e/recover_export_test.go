@@ -36,8 +36,8 @@ func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
 	a.await("berth doctor || true", "former data of b is not exported")
 
 	b.sh("mount -o remount,size=$(($(df --output=used /var/lib | tail -1) + 100))k /var/lib")
-	b.refuses(line, "new-keys.json: no space left")
-	b.sh("test ! -e /var/lib/berth/before-*/new-keys.json; mount -o remount,size=4g /var/lib")
+	b.refuses(line, "differences.sh: no space left")
+	b.sh("test ! -e /var/lib/berth/before-*/differences.sh; mount -o remount,size=4g /var/lib")
 
 	b.importsFrom(b.sh(line))
 	a.sh("berth kv get only >/dev/null")

@@ -22,7 +22,8 @@ func TestRecover_TheReportRepeatsEachKindOfWrite(t *testing.T) {
 		api POST query '{"Name": "new", "Service": {"Service": "web"}}'
 		api PUT catalog/deregister '{"Node": "rds", "ServiceID": "cache"}'
 		api PUT catalog/register '{"Node": "rds", "Address": "10.9.0.8", "Check": {"Name": "up", "ServiceID": "db"}}'
-		berth operator autopilot set-config -max-trailing-logs 77; berth kv put tree/1 changed`)
+		berth operator autopilot set-config -max-trailing-logs 77; berth kv put tree/1 changed
+		berth kv put empty; printf 'a\0\377\n\n' | berth kv put -flags 7 -- "-it's \$(a) 100%?/../[b]" -`)
 	want := b.sh(forkDump)
 	b.repeats(b.sh(a.serverLine()))
 	a.refuses(forkTools+"berth kv put -token ${U}a x y", "403")

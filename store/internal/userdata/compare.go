@@ -58,7 +58,7 @@ const (
 )
 
 func (x row) compare(other recovery.Baseline) difference {
-	theirs := x.counterpart(other.Rows)
+	theirs := other.Rows[x.id()]
 	changedHere, changedThere := x.Index > other.Since, theirs.Index > other.Since
 	switch {
 	case !x.lasts(), other.Rows == nil && !changedHere:
@@ -81,20 +81,6 @@ func (x row) compare(other recovery.Baseline) difference {
 	return covered
 }
 
-// counterpart returns the other side's row. For a missing key, that is the newest tombstone of it or of a tree above it.
-func (x row) counterpart(rows recovery.Inventory) recovery.Row {
-	theirs, key := rows[x.id()], x.Key
-	for i := 1; x.Kind == keys && theirs.Hash == "" && i < len(key); i++ {
-		if x.Key = key[:i]; key[i-1] != '/' && key[i] != '/' { // a tombstone does not say whether it is that of a prefix
-			continue
-		}
-		if above := rows[x.id()]; above.Kind == deletions && above.Index > theirs.Index {
-			theirs = above
-		}
-	}
-	return theirs
-}
-
 // hasNamesake reports whether the other side has since given the object's unique name to another.
 func (x row) hasNamesake(other recovery.Baseline) bool {
 	if x.Name == "" || !slices.Contains([]string{policies, roles, queries}, x.Kind) {
@@ -108,53 +94,45 @@ func (x row) hasNamesake(other recovery.Baseline) bool {
 	return false
 }
 
-// change is a row that differs. For a deleted one it has the other side's description.
-type change struct {
-	row
-	difference
-}
-
-// changes compares in both directions. Deletions leave no lasting trace, so they show only in the other side's rows.
-func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []change) {
+// changes lists the rows that differ. Deletions leave no lasting trace, so a deleted row has the other side's description.
+func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []row) {
 	present := map[string]bool{}
 	for x := range s.rows(r) {
 		if x.Kind != deletions {
 			present[x.id()] = true
 		}
-		if d := x.compare(other); d != covered {
-			list = append(list, change{x, d})
+		if x.difference = x.compare(other); x.difference != covered {
+			list = append(list, x)
 		}
 	}
 	for id, theirs := range other.Rows {
 		common := theirs.Hash != "" && theirs.Predates(min(other.Since, r.Index())) // this server may have lagged
 		if common && !present[id] && inherits(r, theirs.Kind, other.Since) {
-			list = append(list, change{row{Row: theirs}, deleted})
+			list = append(list, row{Row: theirs, difference: deleted})
 		}
 	}
-	slices.SortFunc(list, func(a, b change) int { return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.Kind+a.Key, b.Kind+b.Key)) })
+	slices.SortFunc(list, func(a, b row) int { return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.Kind+a.Key, b.Kind+b.Key)) })
 	return list
 }
 
 // rank puts revoked tokens first, then the other deletions, which free names.
-func (c change) rank() int {
+func (x row) rank() int {
 	switch {
-	case c.difference != deleted:
-		return slices.Index(inOrder, c.Kind)
-	case !c.revokes():
+	case x.revokes():
+		return -2
+	case x.difference == deleted:
 		return -1
 	}
-	return -2
+	return slices.Index(inOrder, x.Kind)
 }
 
-func (c change) revokes() bool {
-	return c.difference == deleted && (c.Kind == tokens || c.Kind == joinTokens)
-}
+func (x row) revokes() bool { return strings.HasPrefix(x.what(), "revoked ") }
 
-func (c change) what() string {
-	if c.difference == deleted {
-		return deletionsOf(c.Kind)
+func (x row) what() string {
+	if x.difference == deleted {
+		return deletionsOf(x.Kind)
 	}
-	return c.Kind
+	return x.Kind
 }
 
 func deletionsOf(kind string) string {
@@ -167,10 +145,10 @@ func (s Server) Lacking(r *state.Reader, other recovery.Baseline) recovery.Write
 	return count(s.changes(r, other), other.Since)
 }
 
-func count(changes []change, since uint64) (writes recovery.Writes) {
-	for _, c := range changes {
-		if c.difference == deleted || c.Index > since { // else only the other side has changed or deleted it
-			writes = writes.With(c.what(), 1)
+func count(changes []row, since uint64) (writes recovery.Writes) {
+	for _, x := range changes {
+		if x.difference == deleted || x.Index > since { // else only the other side has changed or deleted it
+			writes = writes.With(x.what(), 1)
 		}
 	}
 	return writes

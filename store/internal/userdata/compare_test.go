@@ -46,7 +46,7 @@ func TestChanges(t *testing.T) {
 			testutil.Equal(t, s.Lacking(own, base).String(), tc.join)
 			for _, c := range s.changes(own, base) {
 				entry := s.entry(own, c, base)
-				commands += strings.Count(entry, "\n") - strings.Count(entry, "\n#")
+				commands += strings.Count(entry, "; then\n")
 			}
 			testutil.Equal(t, commands, tc.commands)
 		})
@@ -63,13 +63,15 @@ func TestReport_SparesTheSideThatStays(t *testing.T) {
 	token.Token.Grants.Policies = []berth.ACLLink{{ID: one}}
 	held, session := key("k", "theirs", 6), state.Record{Session: &berth.Session{ID: one, Node: "agent"}}
 	held.KV.Session = one
+	tombstone := func(key string) rows { return rows{{Tombstone: &state.Tombstone{Key: key, Index: 7}}} }
 	for name, tc := range map[string]struct {
 		own, other rows
 		want, not  string
 	}{
-		"a later write":              {nil, rows{key("k", "", 2)}, "\nberth kv delete -cas -modify-index 2 k", "api"},
-		"a leading slash":            {nil, rows{key("/k", "", 2)}, "\napi DELETE 'kv/%2Fk?cas=2'", "berth kv"},
-		"a held key":                 {rows{key("k", "own", 7)}, rows{session, held}, "the other side has changed", "\n"},
+		"a later write":              {tombstone("k"), rows{key("k", "", 2)}, "\napi DELETE 'kv/k?cas=2'", "#"},
+		"a leading slash":            {tombstone("/"), rows{key("/k", "", 2)}, "\napi DELETE 'kv/%2Fk?cas=2'", "berth kv"},
+		"a restored key":             {nil, rows{key("k", "", 2)}, "\n#   api DELETE", "\napi"},
+		"a held key":                 {rows{key("k", "own", 7)}, rows{session, held}, "\n#   api PUT 'kv/k?cas=0&", "\napi"},
 		"a policy's namesake":        {rows{policy(one), token}, rows{policy(two)}, "\n#   api PUT acl/policy", `"Policies":[`},
 		"a token that is only there": {nil, rows{token}, "\n#   berth acl token delete -accessor-id " + one, "\nberth"},
 	} {
@@ -88,6 +90,8 @@ func TestReport_SparesTheSideThatStays(t *testing.T) {
 func TestChanges_WithAnInventoryWithoutNames(t *testing.T) {
 	rows := recovery.Inventory{"older": {Hash: "2", Index: 2}, "newer": {Hash: "7", Index: 7}}
 	testutil.Equal(t, Server{}.Lacking(statetest.With(t), recovery.Baseline{Since: 5, Rows: rows}).String(), "1 deletion")
+	got := Server{}.entry(statetest.With(t), row{Row: rows["older"], difference: deleted}, recovery.Baseline{Since: 5, Rows: rows})
+	testutil.Equal(t, got, "# deletion of an unnamed object: compare with state.snap")
 }
 
 func TestChanges_ALaggingServerHasDeletedNothing(t *testing.T) {

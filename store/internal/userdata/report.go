@@ -13,58 +13,88 @@ import (
 	"berth/store/state"
 )
 
-// report ends with the other side's new tokens. An earlier report may have given both sides one that was then revoked here.
-func (s Server) report(r *state.Reader, changes []change, other recovery.Baseline) []string {
+// frame gives the entries the variables of their guards.
+func frame(entries []string, since uint64) []string {
+	return append([]string{fmt.Sprintf("since=%d repeated=0\n", since)}, entries...)
+}
+
+// report ends with the other side's new tokens.
+func (s Server) report(r *state.Reader, changes []row, other recovery.Baseline) []string {
 	var theirs []string
 	for _, x := range other.Rows {
-		if x.Kind != tokens || other.Since == 0 || x.Predates(other.Since) {
-			continue
-		}
-		if _, own := r.ACLToken(nil, x.Key, 0); own == nil {
-			theirs = append(theirs, fmt.Sprintf("# token %q, which only the other side has; if this side has revoked it:\n#   %s",
+		if x.Kind == tokens && other.Since > 0 && !x.Predates(other.Since) {
+			theirs = append(theirs, fmt.Sprintf("# token %q, new on the other side; if this side has revoked a copy of it:\n#   %s",
 				x.Name, row{Row: x}.deletion()))
 		}
 	}
 	slices.Sort(theirs)
-	return append(plain.Each(changes, func(c change) string { return s.entry(r, c, other) }), theirs...)
+	return append(plain.Each(changes, func(x row) string { return s.entry(r, x, other) }), theirs...)
 }
 
-// entry names a change in a comment, followed by the commands that repeat it. These are comments too if they would undo a
+// entry names a change, followed by the commands that repeat it. These are comments if they would undo a
 // change of the other side, except that a revocation always stands.
-func (s Server) entry(r *state.Reader, c change, other recovery.Baseline) string {
-	title := fmt.Sprintf("# %s %q", plain.Line(recovery.Singular(c.what())), cmp.Or(c.Name, c.Key))
-	commands := []string{c.deletion()}
-	if c.difference != deleted {
-		commands = s.writes(r, c.row, other)
+func (s Server) entry(r *state.Reader, x row, other recovery.Baseline) string {
+	if x.Kind == "" || x.Kind == deletions {
+		return fmt.Sprintf("# deletion of %s: compare with %s", plain.Line(cmp.Or(x.Key, "an unnamed object")), recovery.SnapshotFile)
 	}
-	if c.difference == disputed || c.difference == deleted && c.Index > other.Since && c.Kind != tokens && other.Rows != nil {
-		return strings.Join(append([]string{title + ", which the other side has changed or deleted"}, commands...), "\n#   ")
+	title := fmt.Sprintf("%s %q", plain.Line(recovery.Singular(x.what())), cmp.Or(x.Name, x.Key))
+	commands, index := []string{x.deletion()}, r.Index()
+	if x.difference != deleted {
+		commands, index = s.writes(r, x, other), x.Index
 	}
-	return strings.Join(append([]string{title}, commands...), "\n")
+	restored := x.Kind == keys && r.KVDeleted(x.Key, false) <= other.Since // this side has deleted no such key since
+	changedThere := x.difference == deleted && !x.revokes() && (x.Index > other.Since || restored)
+	if x.difference == disputed || changedThere {
+		return strings.Join(append([]string{"# " + title + ", which the other side has changed or deleted"}, commands...), "\n#   ")
+	}
+	return fmt.Sprintf("what=%s\nif %s; then\n%s\nelse skip; fi", quote(title), x.guard(index, other), strings.Join(commands, "\n"))
 }
 
-// deletion spares a key that is written again before the report runs.
-func (x row) deletion() string {
-	if x.Kind == keys && (strings.HasPrefix(x.Key, "/") || !plain.Printable(x.Key)) { // berth kv or sh would change the name
-		return "api DELETE " + plain.Shell(fmt.Sprintf("kv/%s?cas=%d", url.PathEscape(x.Key), x.Index))
+// readAt has the API paths of an object, and then of those that its deletion would affect. Keys have check-and-set instead.
+var readAt = map[string][]string{
+	tokens:     {"acl/token/*"},
+	joinTokens: {"acl/token/*"},
+	roles:      {"acl/role/*", "acl/tokens?role=*"},
+	policies:   {"acl/policy/*", "acl/tokens?policy=*", "acl/roles?policy=*"},
+	queries:    {"query/*"},
+	externals:  {"catalog/node/*"},
+	autopilot:  {"operator/autopilot/configuration"},
+}
+
+// guard is the condition under which a change is still harmless when the report runs, which may be long after the comparison.
+func (x row) guard(index uint64, other recovery.Baseline) string {
+	guard := fmt.Sprint("unrepeated ", index)
+	for i, path := range readAt[x.Kind] {
+		switch path = plain.Shell(strings.Replace(path, "*", url.PathEscape(x.Key), 1)); {
+		case x.revokes():
+			return "exists " + path
+		case i == 0 && x.isIn(other):
+			guard += " && exists " + path + " && unchanged " + path
+		case i == 0, x.difference == deleted:
+			guard += " && unchanged " + path
+		}
 	}
-	return cmp.Or(map[string]string{
+	return guard
+}
+
+func (x row) deletion() string {
+	return map[string]string{
 		tokens:      "berth acl token delete -accessor-id " + plain.Shell(x.Key),
 		joinTokens:  "berth join-token revoke " + plain.Shell(x.Key),
 		roles:       "berth acl role delete -id " + plain.Shell(x.Key),
 		policies:    "berth acl policy delete -id " + plain.Shell(x.Key),
-		keys:        fmt.Sprintf("berth kv delete -cas -modify-index %d %s", x.Index, plain.Operand(x.Key)),
+		keys:        fmt.Sprintf("api DELETE 'kv/%s?cas=%d'", url.PathEscape(x.Key), x.Index),
 		domainNames: "berth domain remove " + plain.Operand(x.Name),
 		failovers:   "berth failover -remove " + plain.Operand(x.Name),
 		queries:     "api DELETE " + plain.Shell("query/"+x.Key),
-		externals:   put("catalog/deregister", map[string]string{"Node": x.Key}),
-	}[x.Kind], "# The other side has not named its data, so compare it with "+recovery.SnapshotFile+".")
+		externals:   request("PUT", "catalog/deregister", map[string]string{"Node": x.Key}),
+	}[x.Kind]
 }
-
-func put(path string, body any) string { return request("PUT", path, body) }
 
 func request(method, path string, body any) string {
 	text, _ := json.Marshal(body) // the API's own types
-	// plain.Shell would turn a body with a backslash into octal, which nobody can review.
-	return fmt.Sprintf("api %s %s '%s'", method, plain.Shell(path), strings.ReplaceAll(string(text), "'", `'\''`))
+	return fmt.Sprintf("api %s %s %s", method, plain.Shell(path), quote(string(text)))
 }
+
+// quote takes one line. plain.Shell would turn one with a backslash into octal, which nobody can review.
+func quote(line string) string { return "'" + strings.ReplaceAll(line, "'", `'\''`) + "'" }

@@ -44,14 +44,17 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 	}
 	var archive bytes.Buffer
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
-	out := recovery.Salvage{Writes: count(changes, other.Since), Report: report, Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
+	out := recovery.Salvage{Writes: count(changes, other.Since), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
+	if len(report) > 0 {
+		out.Report = frame(report, other.Since)
+	}
 	for name, entries := range keyFiles(r, changes) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
 	}
 	return out, err
 }
 
-func keyFiles(r *state.Reader, changes []change) map[string][]berth.KVEntry {
+func keyFiles(r *state.Reader, changes []row) map[string][]berth.KVEntry {
 	files := map[string][]berth.KVEntry{}
 	names := map[difference]string{onlyHere: recovery.NewKeysFile, disputed: recovery.DisputedKeysFile}
 	for _, x := range changes {

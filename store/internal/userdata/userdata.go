@@ -26,6 +26,7 @@ type Server struct {
 // row is a record of a kind that users write.
 type row struct {
 	recovery.Row
+	difference
 	rec     state.Record
 	foreign bool // agents or the primary datacenter maintain it
 	remade  bool // another cluster makes its own, so only a change or a deletion matters

@@ -40,15 +40,6 @@ func TestLacking(t *testing.T) {
 	}
 }
 
-func TestCompare_WithADeletedTree(t *testing.T) {
-	var s Server
-	for prefix, want := range map[string]difference{"a/": disputed, "a/bc": disputed, "a/b": onlyHere} {
-		other := statetest.With(t, state.Record{Tombstone: &state.Tombstone{Key: prefix, Index: 7}})
-		got := s.classify(nil, key("a/bc/d", "", 6)).compare(recovery.Baseline{Since: 5, Rows: s.Inventory(other)})
-		testutil.Equal(t, got, want)
-	}
-}
-
 func TestKinds(t *testing.T) {
 	s := Server{Node: "self", Datacenter: "dc2"}
 	kinds := func(rows ...state.Record) string { return strings.Join(s.Kinds(statetest.With(t, rows...)), ", ") }

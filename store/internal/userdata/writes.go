@@ -1,7 +1,9 @@
 package userdata
 
 import (
+	"encoding/base64"
 	"fmt"
+	"net/url"
 	"strings"
 	"time"
 
@@ -13,22 +15,25 @@ import (
 	"berth/store/state"
 )
 
-// writes returns the commands that give the other side a row. Keys have none, since they are imported together.
+// writes returns the commands that give the other side a row.
 func (s Server) writes(r *state.Reader, x row, other recovery.Baseline) []string {
-	method, id := "POST", "" // the servers choose the ID of a new object
+	method, id, cas := "POST", "", uint64(0) // the servers choose the ID of a new object
 	if x.isIn(other) {
-		method, id = "PUT", "/"+x.Key
+		method, id, cas = "PUT", "/"+x.Key, other.Rows[x.id()].Index
 	}
 	switch rec := x.rec; x.Kind {
+	case keys:
+		value := base64.StdEncoding.EncodeToString(rec.KV.Value)
+		return []string{fmt.Sprintf("api PUT 'kv/%s?cas=%d&flags=%d' '%s' 'base64 -d'", url.PathEscape(x.Key), cas, rec.KV.Flags, value)}
 	case policies:
 		p := *rec.Policy
 		p.ID = ""
-		return []string{put("acl/policy"+id, p)}
+		return []string{request("PUT", "acl/policy"+id, p)}
 	case roles:
 		role := apitypes.ACLRole{Name: x.Name, Description: rec.Role.Description, ACLGrants: s.grants(r, rec.Role.Grants, other)}
-		return []string{put("acl/role"+id, role)}
+		return []string{request("PUT", "acl/role"+id, role)}
 	case tokens:
-		return []string{put("acl/token"+id, s.token(r, rec.Token, other))}
+		return []string{request("PUT", "acl/token"+id, s.token(r, rec.Token, other))}
 	case domainNames:
 		flags := "-proxy-labels=false "
 		if d := domains.FromQuery(rec.Query); d.ProxyLabels {
@@ -45,7 +50,7 @@ func (s Server) writes(r *state.Reader, x row, other recovery.Baseline) []string
 	case externals:
 		return append([]string{x.deletion()}, registrations(r, rec.Node)...)
 	case autopilot:
-		return []string{put("operator/autopilot/configuration", rec.Autopilot)}
+		return []string{request("PUT", "operator/autopilot/configuration", rec.Autopilot)}
 	}
 	return nil
 }
@@ -98,9 +103,9 @@ func registrations(r *state.Reader, n *berth.Node) (commands []string) {
 	body := berth.Registration{ID: n.ID, Node: n.Name, Address: n.Address, TaggedAddresses: n.TaggedAddresses, NodeMeta: n.Meta}
 	_, on := r.NodeServices(nil, n.Name)
 	for _, body.Service = range on.Services {
-		commands = append(commands, put("catalog/register", body))
+		commands = append(commands, request("PUT", "catalog/register", body))
 	}
 	body.Service = nil
 	_, body.Checks = r.NodeChecks(nil, n.Name)
-	return append(commands, put("catalog/register", body))
+	return append(commands, request("PUT", "catalog/register", body))
 }

@@ -143,9 +143,7 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 	p.file = h.enrolledFile(p) + confFile(clusterComment(t))
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
-		if failed := h.salvage(); failed != nil { // the agent starts all the same
-			h.say("Warning: %v", failed)
-		}
+		_ = h.salvage() // it has warned, and the agent starts all the same
 	}
 	return err
 }

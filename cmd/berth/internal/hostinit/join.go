@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"syscall"
 	"time"
 
 	"berth/internal/host/sockets"
@@ -40,10 +39,6 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	var unexported error
 	if err == nil && !h.DryRun {
 		unexported = h.salvage()
-	}
-	if unexported != nil && !errors.Is(unexported, syscall.ENOSPC) { // corrupt files would fail every later run too
-		h.say("Warning: %v", unexported)
-		unexported = nil
 	}
 	result.Invites = p.cluster == ""
 	switch {

@@ -70,9 +70,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 		}
 	}
 	if h.cfg != nil { // with -data-dir nothing is moved aside
-		if failed := h.salvage(); failed != nil { // corrupt files may be the reason for this recovery
-			h.say("Warning: %v", failed)
-		}
+		_ = h.salvage() // it has warned, and the recovery has worked
 	}
 	if out.Running = h.service != nil || h.running; out.Running {
 		out.Agent = h.socket(enroll.CLISocket)

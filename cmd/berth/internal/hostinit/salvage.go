@@ -12,6 +12,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"berth/internal/datadir"
@@ -88,6 +89,7 @@ func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 }
 
 // salvage exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
+// It warns of each failure, but returns only a lack of space: corrupt files would fail every later run too.
 func (h *host) salvage() (failed error) {
 	root, err := os.OpenRoot(h.dataDir)
 	if err != nil { // then nothing was moved
@@ -98,8 +100,11 @@ func (h *host) salvage() (failed error) {
 	for _, mark := range marks {
 		if err := h.export(root, path.Dir(mark)); err != nil {
 			_ = root.Chtimes(mark, time.Time{}, time.Now().Add(-recovery.ExportTime)) // else doctor reports it later
-			failed = errors.Join(failed, fmt.Errorf("this server's former data in %s is not exported: %w. %s",
-				filepath.Join(h.dataDir, path.Dir(mark)), err, problems.ExportRemedy))
+			h.say("Warning: this server's former data in %s is not exported: %v. %s",
+				filepath.Join(h.dataDir, path.Dir(mark)), err, problems.ExportRemedy)
+			if errors.Is(err, syscall.ENOSPC) {
+				failed = fmt.Errorf("this host is set up, but its former data is not exported: %w", err)
+			}
 			continue
 		}
 		_ = root.Remove(mark) // else the next run repeats the export
@@ -119,8 +124,8 @@ func (h *host) export(root *os.Root, dir string) error {
 	if err != nil {
 		return err
 	}
-	if len(saved.Report) > 0 {
-		saved.Files[recovery.ReportFile] = h.script(dir, saved)
+	if socket := filepath.Join(h.dataDir, enroll.CLISocket); len(saved.Report) > 0 {
+		saved.Files[recovery.ReportFile] = fmt.Appendf(nil, script, plain.Shell(socket), strings.Join(saved.Report, "\n"))
 	}
 	if len(saved.Writes) > 0 {
 		h.say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
@@ -128,7 +133,7 @@ func (h *host) export(root *os.Root, dir string) error {
 	if next.Rows == nil && next.Since > 0 {
 		h.say("Warning: the two sides could not be compared. Tokens and other data that only this side has deleted are back.")
 	}
-	for _, file := range exports(next) {
+	for _, file := range exports {
 		if content := saved.Files[file.name]; content != nil {
 			name := path.Join(dir, file.name)
 			_ = root.Remove(name) // of an earlier attempt
@@ -158,39 +163,32 @@ func copyReport(content []byte) (file string, err error) {
 	return file, os.WriteFile(file, content, 0o600)
 }
 
-const scriptHeader = `# Each command repeats a change that the cluster lacks. Review them, and run this file as root on this server.
-# It stops at the first that fails. To go on, remove the commands up to that one, and run it again.
-set -e
-api() {
-	out=$(printf %%s "$3" | curl -sS -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
-	[ "${out##* }" = 200 ] || { echo "Failed: $1 $2: $out" >&2; false; }
+const script = `# Each entry repeats a change that the cluster lacks. Review them, and run this file as root on this server.
+# It stops at the first that fails. To go on, remove the entries up to that one, and run it again.
+set -e; hash base64 curl grep
+skip() { printf 'Skipped, because the cluster may have changed since: %%s\n' "$what" >&2; }
+api() { # METHOD PATH [BODY [DECODER]]
+	out=$(printf %%s "$3" | ${4:-cat} | curl -sS -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
+	case "${out##* } $1 $2 $out" in
+	"200 $1 $2 false"*) skip ;;
+	200* | "404 GET"* | "403 GET acl/token/"*"ACL not found"*) ;;
+	*) echo "Failed: $1 $2: $out" >&2; exit 1 ;;
+	esac
 }
+unrepeated() { [ "$1" -gt "$repeated" ]; }
+indexes() { printf %%s "$out" | grep -oE '"ModifyIndex":[0-9]+'; }
+exists() { api GET "$1"; [ -n "$(indexes)" ]; }
+unchanged() { api GET "$1"; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
+%s
 `
 
-func (h *host) script(dir string, saved recovery.Salvage) []byte {
-	lines := append([]string{fmt.Sprintf(scriptHeader, plain.Shell(filepath.Join(h.dataDir, enroll.CLISocket)))}, saved.Report...)
-	if saved.Files[recovery.NewKeysFile] != nil {
-		lines = append(lines, "berth kv import @"+plain.Shell(filepath.Join(h.dataDir, dir, recovery.NewKeysFile)))
-	}
-	return []byte(strings.Join(lines, "\n") + "\n")
-}
-
-type exportFile struct{ name, intro string }
-
-func exports(next recovery.Baseline) []exportFile {
-	const command = "\n\n  berth kv import @"
-	newKeys := "To add the keys that only this server's side has changed, run this on a server, with a copy if need be:"
-	if next.Rows == nil {
-		newKeys = "To add the keys that this server's side has changed, run this on a server, with a copy if need be. It " +
-			"overwrites the other side's changes of those keys:"
-	}
-	return []exportFile{
-		{recovery.ReportFile, "A report names each difference with the command that repeats it, revoked tokens first: these are valid again " +
-			"until then. Review the report, and run it here:\n\n  sh "},
-		{recovery.NewKeysFile, "\n" + newKeys + command},
-		{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
-			"server's values in their place, review the file and run:" + command},
-		{recovery.AllKeysFile, "\nAll its former keys are in "},
-		{recovery.SnapshotFile, "These files contain secrets, so remove them when you are done. A snapshot of all its former data is "},
-	}
+var exports = []struct{ name, intro string }{
+	{recovery.ReportFile, "A report names each difference with the command that repeats it, revoked tokens first: these are valid again " +
+		"until then. Review the report, and run it here:\n\n  sh "},
+	{recovery.NewKeysFile, "\nTo add only the keys that this server's side has changed, run this instead, on any server. Unlike the " +
+		"report, it overwrites the cluster's values:\n\n  berth kv import @"},
+	{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
+		"server's values in their place, review the file and run:\n\n  berth kv import @"},
+	{recovery.AllKeysFile, "\nAll its former keys are in "},
+	{recovery.SnapshotFile, "These files contain secrets, so remove them when you are done. A snapshot of all its former data is "},
 }

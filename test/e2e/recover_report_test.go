@@ -1,0 +1,46 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"testing"
+
+	"berth/internal/testkit/testutil"
+)
+
+func TestRecover_TheReportSparesLaterChanges(t *testing.T) {
+	a, b := forked(t, forkData+"; berth acl policy create -name new")
+	b.sh(forkTools + `berth kv put tree/1 b; berth kv put added b; berth kv delete tree/2; berth kv put untouched b
+		berth acl policy delete -name new; berth acl policy update -name old -description b
+		berth acl role update -name old -description b; berth acl token update -accessor-id ${U}1 -description b
+		api DELETE query/$(query old); api PUT catalog/register '{"Node": "rds", "Address": "10.9.0.8"}'
+		berth operator autopilot set-config -max-trailing-logs 77`)
+	a.sh(forkTools + "berth acl token create -accessor ${U}2 -policy-name new")
+	out := b.sh(a.serverLine())
+	a.sh(forkTools + `for key in tree/1 tree/2 added; do berth kv put $key a; done
+		berth acl policy update -name old -description a; berth acl role delete -name old; berth acl token delete -accessor-id ${U}1
+		api PUT query/$(query old) '{"Name": "old", "Service": {"Service": "a"}}'; api PUT catalog/deregister '{"Node": "rds"}'
+		berth operator autopilot set-config -max-trailing-logs 88`)
+	want := a.sh(forkDump)
+	b.says(". "+reportFile.FindString(out), `^(Skipped.*\n){10}$`)
+	a.sh("berth kv get untouched; berth kv delete untouched")
+	testutil.Equal(t, a.sh(forkDump), want)
+}
+
+func TestRecover_TheReportSparesWhatARestoreBroughtBack(t *testing.T) {
+	a, b := forked(t, `berth kv put restored 1; berth kv put deleted 1
+		berth snapshot save /run/old.snap; berth kv delete restored`)
+	a.sh("berth snapshot restore -yes /run/old.snap")
+	b.sh("berth kv delete deleted")
+	b.repeats(b.sh(a.serverLine()))
+	a.sh("berth kv get restored")
+	a.refuses("berth kv get deleted", "No key")
+}
+
+func TestRecover_TheReportRevokesAJoinToken(t *testing.T) {
+	a, b := forked(t, "berth join-token create -quiet | berth kv put leaked -")
+	const revoke = "berth join-token revoke $(berth kv get leaked)"
+	b.sh(revoke)
+	b.repeats(b.says(a.serverLine(), "lacks: 1 revoked join token"))
+	a.refuses(revoke, "0 valid join tokens")
+}
