@@ -27,6 +27,24 @@ func TestRecover_TheReportSparesLaterChanges(t *testing.T) {
 	testutil.Equal(t, a.sh(forkDump), want)
 }
 
+func TestRecover_TheReportOfASecondServerRepeatsNothingTwice(t *testing.T) {
+	t.Parallel()
+	hosts, _ := initServers(t, 3, func(*machine) {})
+	a, b, c := hosts[0], hosts[1], hosts[2]
+	mend := c.cut()
+	c.sh("berth recover -yes")
+	a.await("berth kv put tree/1 1", "Success")
+	a.sh(forkTools + "berth acl token create -accessor ${U}1 -policy-name global-management; berth kv put ready yes")
+	b.await("berth kv get -stale ready", "yes")
+	mend()
+	line := c.serverLine()
+	a.repeats(a.sh(line))
+	c.sh(forkTools + "berth kv get tree/1; berth kv delete -recurse tr; berth acl token delete -accessor-id ${U}1")
+	b.repeats(b.sh(line))
+	c.refuses(forkTools+"berth acl token read -accessor-id ${U}1", "40[34]")
+	c.refuses("berth kv get tree/1", "No key")
+}
+
 func TestRecover_TheReportSparesWhatARestoreBroughtBack(t *testing.T) {
 	a, b := forked(t, `berth kv put restored 1; berth kv put deleted 1
 		berth snapshot save /run/old.snap; berth kv delete restored`)

@@ -98,3 +98,11 @@ func TestChanges_ALaggingServerHasDeletedNothing(t *testing.T) {
 	rows := recovery.Inventory{"missed": {Hash: "15", Index: 15}}
 	testutil.Equal(t, Server{}.Lacking(statetest.With(t), recovery.Baseline{Since: 20, Rows: rows}).String(), "nothing")
 }
+
+// Reports of different releases share this key.
+func TestFrame_KeepsItsKey(t *testing.T) {
+	testutil.Equal(t, frame(nil, "ID.1", 5, 9), []string{
+		"since=5\napi GET kv/berth-repeated-1/ID.1'?raw'; repeated=0${out% *}\n",
+		"\nif unrepeated 9; then api PUT kv/berth-repeated-1/ID.1 9; fi",
+	})
+}

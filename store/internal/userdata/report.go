@@ -13,9 +13,12 @@ import (
 	"berth/store/state"
 )
 
-// frame gives the entries the variables of their guards.
-func frame(entries []string, since uint64) []string {
-	return append([]string{fmt.Sprintf("since=%d repeated=0\n", since)}, entries...)
+// frame gives the entries the variables of their guards. A deletion leaves no lasting trace, so a key tells the reports of a
+// side's other servers up to which index they must bring nothing back.
+func frame(entries []string, cluster string, since, last uint64) []string {
+	key := plain.Shell("kv/berth-repeated-1/" + url.PathEscape(cluster))
+	head := fmt.Sprintf("since=%d\napi GET %s'?raw'; repeated=0${out%% *}\n", since, key)
+	return slices.Concat([]string{head}, entries, []string{fmt.Sprintf("\nif unrepeated %d; then api PUT %s %[1]d; fi", last, key)})
 }
 
 // report ends with the other side's new tokens.

@@ -46,7 +46,7 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 	err = snapshot.SaveDetached(&archive, dir, r, snapshot.Origin{Datacenter: s.Datacenter, Cluster: clusterid.Origin(id)})
 	out := recovery.Salvage{Writes: count(changes, other.Since), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
 	if len(report) > 0 {
-		out.Report = frame(report, other.Since)
+		out.Report = frame(report, id, other.Since, r.Index())
 	}
 	for name, entries := range keyFiles(r, changes) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes
