@@ -32,7 +32,7 @@ func (s scene) newItems() []*item {
 			command: "berth acl token delete -accessor-id ",
 			body:    fmt.Sprintf(`{"AccessorID": %q, "Local": true, "Policies": [{"ID": %q}]}`, id, berth.ACLManagementID)},
 		{name: id + "/k", create: "/v1/kv/" + id + "/k", path: "/v1/kv/" + id + "?recurse",
-			command: "api DELETE "},
+			command: "berth kv delete "},
 		{name: domain, create: "/v1/domain/" + domain, body: "{}", path: "/v1/domain/" + domain,
 			command: "berth domain remove "},
 	}
@@ -70,7 +70,7 @@ func (s scene) deleteEverywhere(all deletions) {
 // accountFor checks that the report of a server that gives way has its deletions, and none that nobody has made.
 func (s scene) accountFor(all deletions, h *host, since uint64, found recovery.Salvage) {
 	report := strings.Join(found.Report, "\n") + "\n"
-	report = regexp.MustCompile(`'kv/(.*)%2Fk\?cas=\d+'`).ReplaceAllString(report, "$1/k")
+	report = regexp.MustCompile(`-cas -modify-index \d+ `).ReplaceAllString(report, "")
 	planned, err := store.ReadBackup(s.dc.backup.archive)
 	testutil.NoError(s.t, err)
 	shared := since >= planned.Index // not with a new cluster, or a server that lagged

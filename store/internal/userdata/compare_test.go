@@ -68,9 +68,9 @@ func TestReport_SparesTheSideThatStays(t *testing.T) {
 		own, other rows
 		want, not  string
 	}{
-		"a later write":              {tombstone("k"), rows{key("k", "", 2)}, "\napi DELETE 'kv/k?cas=2'", "#"},
+		"a later write":              {tombstone("k"), rows{key("k", "", 2)}, "\nberth kv delete -cas -modify-index 2 k", "#"},
 		"a leading slash":            {tombstone("/"), rows{key("/k", "", 2)}, "\napi DELETE 'kv/%2Fk?cas=2'", "berth kv"},
-		"a restored key":             {nil, rows{key("k", "", 2)}, "\n#   api DELETE", "\napi"},
+		"a restored key":             {nil, rows{key("k", "", 2)}, "\n#   berth kv delete", "\nberth"},
 		"a held key":                 {rows{key("k", "own", 7)}, rows{session, held}, "\n#   api PUT 'kv/k?cas=0&", "\napi"},
 		"a policy's namesake":        {rows{policy(one), token}, rows{policy(two)}, "\n#   api PUT acl/policy", `"Policies":[`},
 		"a token that is only there": {nil, rows{token}, "\n#   berth acl token delete -accessor-id " + one, "\nberth"},

@@ -53,8 +53,9 @@ func (s Server) entry(r *state.Reader, x row, other recovery.Baseline) string {
 	return fmt.Sprintf("what=%s\nif %s; then\n%s\nelse skip; fi", quote(title), x.guard(index, other), strings.Join(commands, "\n"))
 }
 
-// readAt has the API paths of an object, and then of those that its deletion would affect. Keys have check-and-set instead.
+// readAt has the API paths of an object, and then of those that its deletion would affect.
 var readAt = map[string][]string{
+	keys:       {"kv/*"},
 	tokens:     {"acl/token/*"},
 	joinTokens: {"acl/token/*"},
 	roles:      {"acl/role/*", "acl/tokens?role=*"},
@@ -71,6 +72,7 @@ func (x row) guard(index uint64, other recovery.Baseline) string {
 		switch path = plain.Shell(strings.Replace(path, "*", url.PathEscape(x.Key), 1)); {
 		case x.revokes():
 			return "exists " + path
+		case x.Kind == keys && x.difference != deleted: // api skips a failed check-and-set
 		case i == 0 && x.isIn(other):
 			guard += " && exists " + path + " && unchanged " + path
 		case i == 0, x.difference == deleted:
@@ -81,12 +83,15 @@ func (x row) guard(index uint64, other recovery.Baseline) string {
 }
 
 func (x row) deletion() string {
+	if x.Kind == keys && (strings.HasPrefix(x.Key, "/") || !plain.Printable(x.Key)) { // berth kv or sh would change the name
+		return fmt.Sprintf("api DELETE 'kv/%s?cas=%d'", url.PathEscape(x.Key), x.Index)
+	}
 	return map[string]string{
 		tokens:      "berth acl token delete -accessor-id " + plain.Shell(x.Key),
 		joinTokens:  "berth join-token revoke " + plain.Shell(x.Key),
 		roles:       "berth acl role delete -id " + plain.Shell(x.Key),
 		policies:    "berth acl policy delete -id " + plain.Shell(x.Key),
-		keys:        fmt.Sprintf("api DELETE 'kv/%s?cas=%d'", url.PathEscape(x.Key), x.Index),
+		keys:        fmt.Sprintf("berth kv delete -cas -modify-index %d %s", x.Index, plain.Operand(x.Key)),
 		domainNames: "berth domain remove " + plain.Operand(x.Name),
 		failovers:   "berth failover -remove " + plain.Operand(x.Name),
 		queries:     "api DELETE " + plain.Shell("query/"+x.Key),
