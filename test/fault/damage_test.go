@@ -77,7 +77,10 @@ func TestDamage_OneServerOfThree_NothingIsLost(t *testing.T) {
 			for _, h := range c.servers {
 				h.Kill()
 			}
-			where := bad.flipBits(t, rnd, 3, "raft/wal/0*.wal")
+			// A random flip may hit padding, or the checksum of a write whose entries have their own. That corrupts no entry.
+			bad.flipText("raft/wal/0*.wal", fmt.Sprintf(key, rnd.IntN(40)))
+			where := bad.flipBits(t, rnd, 2, "raft/wal/0*.wal")
+			reported := len(bad.linesWith("were set aside"))
 			t.Logf("%d servers: damaged %s, which led, at %v", servers, bad.name, where)
 			bad.Start()
 			for _, h := range c.servers {
@@ -92,7 +95,7 @@ func TestDamage_OneServerOfThree_NothingIsLost(t *testing.T) {
 				}
 			}
 			c.agree(patience(10 * time.Second))
-			if bad.logged("were set aside") != nil && bad.logged("damaged") != nil {
+			if len(bad.linesWith("were set aside")) == reported {
 				t.Errorf("%s says nothing of the damage at %v", bad.name, where)
 			}
 		}
