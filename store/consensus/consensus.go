@@ -418,7 +418,6 @@ func (l *Log) Stop() error {
 		}
 	}
 	l.successor = l.awaitSuccessor(r)
-	l.timeouts.end()
 	done := r.Shutdown()
 	l.opt.Network.CloseRaft() // raft would wait for peers that do not answer
 	if l.disk != nil {

@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -30,13 +31,14 @@ type ballots struct {
 	log *Log
 }
 
-// SetUint64 refuses the vote of a candidate that lacks entries.
+// SetUint64 refuses the vote of a candidate that lacks entries, and reports the time of each write to the timeouts.
 func (b ballots) SetUint64(key []byte, value uint64) error {
 	if string(key) == keyVoteTerm && b.log.disk.lacksEntries() {
 		if r := b.log.raft.Load(); r == nil || r.State() == raft.Candidate {
 			return errRefilling
 		}
 	}
+	defer b.log.timeouts.allowFor(b.log.raft.Load(), time.Now())
 	return b.StableStore.SetUint64(key, value)
 }
 

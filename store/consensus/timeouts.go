@@ -35,7 +35,7 @@ func (l *Log) tuned() {
 	}
 }
 
-// shortFor is how long the shorter timeouts last: long enough for two elections.
+// shortFor is how long changed timeouts last: long enough for two elections.
 const shortFor = 3 * time.Second
 
 // timeouts are raft's timeouts for heartbeats and elections. They are shorter for a moment when a server may have died.
@@ -43,11 +43,10 @@ type timeouts struct {
 	log           hclog.Logger
 	normal, short time.Duration
 
-	mu      sync.Mutex // guards what follows
-	until   time.Time  // when the normal ones hold again
-	restore *time.Timer
-	ended   bool
-	held    bool // see hold
+	mu    sync.Mutex    // guards what follows
+	until time.Time     // when the normal ones hold again
+	disk  time.Duration // see allowFor
+	held  bool          // see hold
 }
 
 // expectElection shortens the timeouts for a moment. A server whose connection has just ended is probably dead, and may have
@@ -55,29 +54,36 @@ type timeouts struct {
 // happens.
 func (l *Log) expectElection() {
 	if r := l.raft.Load(); r != nil && r.State() != raft.Leader {
-		l.timeouts.shorten(r)
+		l.timeouts.mu.Lock()
+		defer l.timeouts.mu.Unlock()
+		l.timeouts.setBriefly(r, l.timeouts.short)
 	}
 }
 
-func (t *timeouts) shorten(r *raft.Raft) {
+// allowFor extends the next election if storing a vote was slow. The candidate and then each voter make three such writes
+// within one election timeout. The cap keeps a disk that has stalled once from delaying a retry for long.
+func (t *timeouts) allowFor(r *raft.Raft, writeBegan time.Time) {
+	const writes = 6
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ended {
-		return
+	if write := time.Since(writeBegan); r != nil && writes*write > t.short {
+		t.disk = writes * min(write, t.normal)
+		t.setBriefly(r, r.ReloadableConfig().HeartbeatTimeout)
 	}
-	t.set(r, t.short)
+}
+
+func (t *timeouts) setBriefly(r *raft.Raft, timeout time.Duration) {
+	t.set(r, timeout)
 	t.until = time.Now().Add(shortFor)
-	if t.restore != nil {
-		t.restore.Stop()
-	}
-	t.restore = time.AfterFunc(shortFor, func() { t.lengthen(r) })
+	time.AfterFunc(shortFor, func() { t.restore(r) })
 }
 
-// lengthen sets the normal timeouts, unless they were shortened again in the meantime.
-func (t *timeouts) lengthen(r *raft.Raft) {
+// restore sets the normal timeouts, unless they were changed again in the meantime. It does no harm after raft has ended.
+func (t *timeouts) restore(r *raft.Raft) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.ended && !time.Now().Before(t.until) {
+	if !time.Now().Before(t.until) {
+		t.disk = 0
 		t.set(r, t.normal)
 	}
 }
@@ -89,7 +95,7 @@ const heldElection = 24 * time.Hour
 func (t *timeouts) hold(r *raft.Raft, held bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.held != held && !t.ended {
+	if t.held != held {
 		t.held = held
 		t.set(r, r.ReloadableConfig().HeartbeatTimeout)
 	}
@@ -97,21 +103,11 @@ func (t *timeouts) hold(r *raft.Raft, held bool) {
 
 func (t *timeouts) set(r *raft.Raft, timeout time.Duration) {
 	c := r.ReloadableConfig()
-	c.HeartbeatTimeout, c.ElectionTimeout = timeout, timeout
+	c.HeartbeatTimeout, c.ElectionTimeout = timeout, max(timeout, t.disk)
 	if t.held {
 		c.ElectionTimeout = heldElection
 	}
 	if err := r.ReloadConfig(c); err != nil {
 		t.log.Error("raft's timeouts could not be set", "err", err)
-	}
-}
-
-// end leaves the timeouts as they are from now on.
-func (t *timeouts) end() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.ended = true
-	if t.restore != nil {
-		t.restore.Stop()
 	}
 }
