@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
 	"berth/store"
 )
@@ -41,7 +42,9 @@ func TestReap_AVoterOutlastsRestartsAndElects(t *testing.T) {
 		c.now(s.mentions(raftPath, id, true), s.mentions(problemsPath, `"Node":"s3"`, true),
 			s.mentions(problemsPath, `"Down":["pay"]`, true))
 		c.now(s.mentions(raftPath, `"Node":"s3"`, true))
+		c.now(s.mentions(problemsPath, "no failure tolerance is left", true), s.mentions(problemsPath, "migrate", false))
 		c.servers[1].powerOff()
+		c.within(usual, s.lists(problems.KindNoLeader, true), s.mentions(problemsPath, "migrate", false))
 		reaped.start()
 		c.within(usual, s.writes(), c.clients[0].resolves("pay.service", reaped.ip))
 	})
@@ -50,6 +53,7 @@ func TestReap_AVoterOutlastsRestartsAndElects(t *testing.T) {
 func TestReap_AVoterCanStillBeRemoved(t *testing.T) {
 	for name, remove := range map[string]func(*cluster){
 		"force-leave": func(c *cluster) { c.servers[0].mustPut("/v1/agent/force-leave/s3", "") },
+		"pattern":     func(c *cluster) { c.servers[0].mustPut("/v1/agent/force-leave/s*", "") },
 		"prune": func(c *cluster) {
 			refusal := fmt.Sprint(c.clients[0].put("/v1/agent/force-leave/s3?prune", ""))
 			testutil.NoError(c.t, expect(strings.Contains(refusal, "is no server"), "at a client: %s", refusal))
@@ -70,6 +74,54 @@ func TestReap_AVoterCanStillBeRemoved(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReap_APatternMatchesAVoterAndFailedMembers(t *testing.T) {
+	simulateEach(t, map[string]bool{"at a server": true, "at a client": false}, func(c *cluster, atServer bool) {
+		_, id := c.reapServer(false)
+		s, at, failed := c.servers[0], c.clients[0], c.newHost("c2", "dc1")
+		if atServer {
+			at = s
+		}
+		failed.set(settings{"retry_join": ips(s)})
+		failed.start()
+		c.within(usual, at.sees("c2", berth.MemberAlive))
+		failed.powerOff()
+		c.within(usual, at.sees("c2", berth.MemberFailed))
+		for _, unmatched := range []string{"x*", "s[3]", "s[*", "s3?wan"} {
+			refusal := at.put("/v1/agent/force-leave/"+unmatched, "")
+			testutil.NoError(c.t, expect(refusal != nil, "%s has matched", unmatched))
+		}
+		at.mustPut("/v1/agent/force-leave/*", "")
+		c.within(usual, at.sees("c2", berth.MemberLeft), s.mentions(raftPath, id, !atServer))
+		c.now(s.mentions(raftPath, `"Node":"s1"`, true), s.mentions(raftPath, `"Node":"s2"`, true))
+	})
+}
+
+func TestReap_AVoterIsOneProblemWithItsFollowers(t *testing.T) {
+	simulateEach(t, withAndWithoutRoster, func(c *cluster, certified bool) {
+		c.reapServer(certified)
+		s := c.servers[0]
+		s.deploy("shop", `"Check":{"AliasNode":"s3","AliasService":"pay"}`)
+		c.within(10*time.Second, s.mentions(problemsPath, `"Down":["pay","shop"]`, true))
+		c.now(s.lists(problems.KindHostSilent, true), s.lists(problems.KindServiceDown, false))
+	})
+}
+
+// The other tests start and remove the voter, which are the other two remedies.
+func TestReap_AVotersRemedyBringsItBackFromANewAddress(t *testing.T) {
+	simulateEach(t, withAndWithoutRoster, func(c *cluster, certified bool) {
+		reaped, _ := c.reapServer(certified)
+		s := c.servers[0]
+		c.within(usual, s.mentions(problemsPath, "not in gossip. It is a server", true))
+		c.now(s.mentions(problemsPath, "`berth join ADDRESS`", true), s.mentions(problemsPath, "`berth remove s3`", true),
+			s.mentions(problemsPath, "restore", false), s.mentions(problemsPath, "migrate", false))
+		reaped.set(settings{"retry_join": []string{}})
+		reaped.move()
+		reaped.start()
+		reaped.mustPut("/v1/agent/join/"+s.ip, "")
+		c.within(usual, c.whole, s.lists(problems.KindHostSilent, false))
+	})
 }
 
 func TestReap_AVoterCanStillBeReplaced(t *testing.T) {

@@ -143,6 +143,9 @@ func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
 	foreign := s.formation.Foreign()
 	for i := range h.Servers {
 		srv := &h.Servers[i]
+		if n := s.state().Read().NodeWithID(srv.ID); n != nil {
+			srv.Name = cmp.Or(srv.Name, n.Name) // gossip may have reaped it
+		}
 		srv.Diverged = s.verifier.HasDiverged(srv.ID)
 		if !srv.Diverged && !slices.Contains(foreign, srv.ID) && notCompared[srv.Name].Kind == "" {
 			continue

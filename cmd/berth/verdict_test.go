@@ -361,12 +361,14 @@ func TestInstances_MarkTheFailedHostsOfAnOlderAgent(t *testing.T) {
 }
 
 func TestExplain_NamesTheMissingHostOfAService(t *testing.T) {
-	agent := newFakeAgent(t, map[string]string{
-		"GET /v1/agent/self": `{"Config": {"NodeName": "a"}}`, "GET /v1/health/service/pay": "[]", "GET /v1/catalog/services": "{}",
-		"GET /v1/health/problems": `[{"Kind": "host-missing", "What": "Host b is missing", "Down": ["pay"]}]`,
-	})
-	for _, command := range []string{"explain", "wait -timeout=1ns"} {
-		args := append(strings.Fields(command), "-http-addr", agent.URL, "pay.service.consul")
-		berthCommand(t, nil, "", args...).mustSay(t, 1, "Host b is missing")
+	for _, kind := range []string{"host-missing", "host-silent"} { // a reaped client, and a reaped voter
+		agent := newFakeAgent(t, map[string]string{
+			"GET /v1/agent/self": `{"Config": {"NodeName": "a"}}`, "GET /v1/health/service/pay": "[]", "GET /v1/catalog/services": "{}",
+			"GET /v1/health/problems": `[{"Kind": "` + kind + `", "What": "Host b is missing", "Down": ["pay"]}]`,
+		})
+		for _, command := range []string{"explain", "wait -timeout=1ns"} {
+			args := append(strings.Fields(command), "-http-addr", agent.URL, "pay.service.consul")
+			berthCommand(t, nil, "", args...).mustSay(t, 1, "Host b is missing")
+		}
 	}
 }

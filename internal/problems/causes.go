@@ -120,16 +120,18 @@ func (c *catalog) causeOfProxy(in *instance, followers []*instance) cause {
 func (c *catalog) causeOfAlias(in *instance, alias *berth.Check, followers []*instance) (why cause) {
 	node, id := cmp.Or(alias.Definition.AliasNode, in.Node.Name), alias.Definition.AliasService
 	target := newCause(inInstance, node, id)
+	host := slices.IndexFunc(c.hosts, func(h failure) bool { return strings.EqualFold(h.node, node) })
+	reaped := host >= 0 && c.hosts[host].check.CheckID == berth.NodeHealthCheckID && !c.isMember(c.hosts[host].node)
 	switch {
 	case c.troubled[target] != nil:
 		why = c.causeOf(c.troubled[target], followers)
 	case slices.ContainsFunc(c.Findings, func(f Finding) bool { return f.Kind == KindHostMissing && strings.EqualFold(f.Node, node) }):
 		why = newCause(inHost, node, "")
-	case id != "":
+	case id != "" && !reaped:
 		why = c.findCrash(node, func(x Crash) bool { return strings.HasPrefix(id, node+":"+x.Container+":") })
 	case alias.Definition.AliasNode == "": // an agent before 0.6.0 does not say what the check follows
 		target = ownChecks(in.of)
-	case slices.ContainsFunc(c.hosts, func(h failure) bool { return strings.EqualFold(h.node, node) }):
+	case host >= 0:
 		why = newCause(inHost, node, "")
 	}
 	if in.Service.Meta[berth.MetaSource] == berth.SourceDocker { // a host name starts, stops and is drained with its service

@@ -129,6 +129,8 @@ func (c *catalog) hostProblems() (list []Problem) {
 			}
 			if !c.isMember(h.node) {
 				p.Why = "it is in the catalog, but not in gossip" + c.effectOnQuorum(h.node)
+			}
+			if !c.isMember(h.node) && c.Autopilot != nil && c.effectOnQuorum(h.node) == "" { // a voter is of this cluster
 				p.Remedy += " After a restore into a new cluster, run `berth health` there: it may need " +
 					"`berth init -join TOKEN` or, if configured by hand, that cluster's gossip key, datacenter and " +
 					"retry_join. During `berth migrate`, a host that runs Consul needs nothing."
