@@ -14,8 +14,8 @@ import (
 // unhealthyAfter keeps a server that misses one heartbeat from being a problem.
 const unhealthyAfter = 10 * time.Second
 
-// promotedWithin is autopilot's default stabilization time, its interval, and a margin.
-const promotedWithin = 30 * time.Second
+// PromotedWithin is autopilot's default stabilization time, its interval, and a margin.
+const PromotedWithin = 30 * time.Second
 
 func isServer(m berth.Member) bool { return m.Tags["role"] == "consul" }
 
@@ -86,12 +86,9 @@ func (f *Facts) leaderFindings() (list []Problem) {
 	for _, found := range f.Findings {
 		if found.Kind == KindDiverged {
 			list = append(list, f.divergence()...)
-			continue
+		} else if found.Node == "" { // withAbsentHosts lists the others
+			list = append(list, found.ofCluster())
 		}
-		if found.Node != "" { // see withAbsentHosts
-			continue
-		}
-		list = append(list, found.ofCluster())
 	}
 	return list
 }
@@ -196,7 +193,7 @@ func (f *Facts) effectOnQuorum(node string) string {
 // awaitsPromotion reports whether a server has joined so recently that autopilot does not let it vote yet.
 func (f *Facts) awaitsPromotion() bool {
 	return slices.ContainsFunc(f.Autopilot.Servers, func(s berth.ServerHealth) bool {
-		return !s.Voter && f.mayVote(s.Name) && f.Now.Sub(s.StableSince) < promotedWithin
+		return !s.Voter && f.mayVote(s.Name) && f.Now.Sub(s.StableSince) < PromotedWithin
 	})
 }
 

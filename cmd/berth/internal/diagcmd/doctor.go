@@ -92,6 +92,9 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	}
 	printProblems(e, all.problems, time.Now())
 	defer noteFailedProofs(e)
+	if !problems.HasKind(all.problems, problems.KindNoLeader) { // which names such servers itself
+		defer noteMissingVotes(e)
+	}
 	if all.partial {
 		e.Errorf(incompleteList)
 	}
@@ -129,6 +132,23 @@ func noteFailedProofs(e *cli.Env) {
 	}
 	if slices.Sort(places); len(places) > 0 {
 		e.Errorf("Note: the proxy has not served %s. `berth explain NAME` says why.", plain.Line(problems.Names(slices.Compact(places))))
+	}
+}
+
+// noteMissingVotes names the running servers whose promotion is overdue. The cluster works without them, so this is no problem.
+func noteMissingVotes(e *cli.Env) {
+	ctx, cancel := context.WithTimeout(e.Ctx, statusTimeout)
+	defer cancel()
+	e.Agent.Refused = nil
+	state, _ := e.Agent.Operator().AutopilotState(ctx)
+	members, _ := e.Agent.Agent().Members(ctx, client.MemberQuery{}) // raft and the catalog lack a server that the leader cannot reach
+	ownDatacenter := state.Leader != "" && slices.ContainsFunc(members, func(m berth.Member) bool { return m.Tags["id"] == state.Leader })
+	for _, m := range members {
+		mayVote := m.Tags["role"] == "consul" && m.Tags["nonvoter"] != "1" && m.Status == berth.MemberAlive
+		joining := time.Since(state.Servers[m.Tags["id"]].StableSince) < problems.PromotedWithin
+		if ownDatacenter && mayVote && !joining && !slices.Contains(state.Voters, m.Tags["id"]) {
+			e.Errorf("Note: the server %s runs, but has no vote. If this lasts, run `berth health` there.", plain.Line(m.Name))
+		}
 	}
 }
 
