@@ -86,9 +86,12 @@ func (f *Facts) leaderFindings() (list []Problem) {
 	for _, found := range f.Findings {
 		if found.Kind == KindDiverged {
 			list = append(list, f.divergence()...)
-		} else if found.Node == "" { // withAbsentHosts lists the others
-			list = append(list, found.ofCluster())
+			continue
 		}
+		if found.Node != "" { // see withAbsentHosts
+			continue
+		}
+		list = append(list, found.ofCluster())
 	}
 	return list
 }

@@ -9,8 +9,8 @@ import (
 const Conflict = "cluster conflict"
 
 // ExportRemedy is that of KindExportPending.
-const ExportRemedy = "Keep that directory, make space there and in /tmp or TMPDIR, and run `berth init -join TOKEN -server` on " +
-	"that host. \"What is saved\" in docs/recovery.md has more."
+const ExportRemedy = "Keep that directory, make space there and in /tmp or TMPDIR, and run `berth init -join TOKEN` on " +
+	"that host. For corrupt files, see \"What is saved\" in docs/recovery.md."
 
 // Apart has the hosts on the other side of a fork.
 type Apart struct{ Nodes []string }
