@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -8,9 +9,13 @@ import (
 	"berth/internal/testkit/testcluster"
 )
 
+// TestFigures_Elections prints figures of docs/speed.md.
 // Each round ends the leader, and measures the time until the other two agree on the next.
-func TestElection_Times(t *testing.T) {
-	const rounds = 16
+func TestFigures_Elections(t *testing.T) {
+	if os.Getenv("BERTH_FIGURES") == "" {
+		t.Skip("set BERTH_FIGURES=1")
+	}
+	const rounds = 100
 	for name, tc := range map[string]struct {
 		end    func(*testcluster.Cluster, int)
 		slow   bool
@@ -19,8 +24,8 @@ func TestElection_Times(t *testing.T) {
 	}{
 		"killed":                {(*testcluster.Cluster).Kill, false, time.Second, 5 * time.Second},
 		"power cut":             {(*testcluster.Cluster).PowerOff, false, 2 * time.Second, 5 * time.Second},
-		"killed, slow disks":    {(*testcluster.Cluster).Kill, true, 6 * time.Second, 30 * time.Second},
-		"power cut, slow disks": {(*testcluster.Cluster).PowerOff, true, 6 * time.Second, 30 * time.Second},
+		"killed, slow disks":    {(*testcluster.Cluster).Kill, true, 4 * time.Second, 30 * time.Second},
+		"power cut, slow disks": {(*testcluster.Cluster).PowerOff, true, 5 * time.Second, 30 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testcluster.Simulate(t, func(t *testing.T) {
@@ -41,7 +46,7 @@ func TestElection_Times(t *testing.T) {
 					c.Start(leader)
 				}
 				slices.Sort(took)
-				t.Logf("%s: %v", name, took)
+				t.Logf("median %v, worst %v", took[rounds/2], took[rounds-1])
 				if took[rounds/2] > tc.median {
 					t.Errorf("the median is above %v", tc.median)
 				}
