@@ -92,8 +92,8 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	}
 	printProblems(e, all.problems, time.Now())
 	defer noteFailedProofs(e)
-	if !problems.HasKind(all.problems, problems.KindNoLeader) { // which names such servers itself
-		defer noteMissingVotes(e)
+	if !problems.HasKind(all.problems, problems.KindNoLeader) && !slices.ContainsFunc(all.problems, problems.Problem.IsConflict) {
+		defer noteMissingVotes(e) // those two problems name such servers themselves
 	}
 	if all.partial {
 		e.Errorf(incompleteList)
