@@ -5,6 +5,7 @@ package e2e
 import (
 	"testing"
 
+	"berth/internal/testkit/testrelease"
 	"berth/internal/testkit/testutil"
 )
 
@@ -61,4 +62,54 @@ func TestRecover_TheReportRevokesAJoinToken(t *testing.T) {
 	b.sh(revoke)
 	b.repeats(b.says(a.serverLine(), "lacks: 1 revoked join token"))
 	a.refuses(revoke, "0 valid join tokens")
+}
+
+func TestRecover_TheReportWidensNoRights(t *testing.T) {
+	const tools = forkTools + `policy() { berth acl policy create -name $1 -rules "key \"x\" { policy = \"$2\" }"; }
+		token() { n=$1; shift; berth acl token create -accessor $U$n -secret c${U#b}$n "$@"; }
+		`
+	a, b := forked(t, tools+"policy all write; policy gone deny; policy late deny; token 1 -policy-name all")
+	b.sh(tools + `berth acl token delete -accessor-id ${U}1; berth acl token create -accessor ${U}1 -secret ${U}a -policy-name all
+		policy both deny; policy fresh read; berth acl role create -name limited -policy-name both
+		token 2 -policy-name all -policy-name both; token 3 -policy-name all -role-name limited
+		token 4 -policy-name all -policy-name gone; token 5 -policy-name all -policy-name late; token 6 -policy-name fresh`)
+	a.sh(tools + "policy both read; berth acl policy delete -name gone")
+	out := b.sh(a.serverLine())
+	a.sh(tools + "policy fresh write; berth acl policy delete -name late")
+	for range 2 {
+		b.repeats(out)
+		a.sh(tools + "berth kv put -token ${U}a x y")
+		for _, n := range "123456" {
+			a.refuses(tools+"berth kv put -token c${U#b}"+string(n)+" x y", "403")
+		}
+	}
+}
+
+func TestRecover_TheReportGoesOnAfterAFailure(t *testing.T) {
+	a, b := forked(t, "")
+	const create = forkTools + `api POST query '{"Name": "new", "Service": {"Service": "web"}}'`
+	b.sh(create + `; berth acl policy create -name new; berth kv put .. dots; berth kv put z "it's \$(plain)"`)
+	out := b.sh(a.serverLine())
+	a.sh(create)
+	b.refuses(". "+reportFile.FindString(out), `Failed: prepared query "new"`)
+	testutil.Equal(t, a.sh("berth kv get ..; berth kv get z"), "dots\nit's $(plain)\n")
+	a.sh(forkTools + "api DELETE query/$(query new)")
+	b.repeats(out)
+	a.sh(forkTools + "api GET query/new/explain")
+}
+
+func TestRecover_TheReportCannotNameDeletionsForAnOlderRelease(t *testing.T) {
+	t.Parallel()
+	hosts := packagedHosts(t, 2)
+	a, b := hosts[0], hosts[1]
+	a.env = append(a.env, "BERTH="+testrelease.Binary(t, testrelease.Sixth))
+	b.sh(a.initCluster("") + " -server")
+	a.sh(forkTools + "berth acl token create -accessor ${U}1 -policy-name global-management; berth kv put ready yes")
+	b.await("berth kv get -stale ready", "yes")
+	mend := b.cut()
+	a.sh("berth recover -yes; berth acl policy create -name both")
+	b.sh(forkTools + "berth recover -yes; berth acl token delete -accessor-id ${U}1; berth acl policy create -name both; berth kv put new 1")
+	mend()
+	b.repeats(b.says(a.serverLine(), "(?s)upgrade its servers first.*has deleted are back"))
+	a.sh("berth kv get new")
 }

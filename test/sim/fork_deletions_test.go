@@ -76,7 +76,7 @@ func (s scene) accountFor(all deletions, h *host, since uint64, found recovery.S
 	shared := since >= planned.Index // not with a new cluster, or a server that lagged
 	for owner, items := range all {
 		for _, x := range items {
-			switch named := strings.Contains(report, "\n"+x.command+x.name+"\n"); {
+			switch named := strings.Contains(report, "\n"+x.command+x.name+" || fail\n"); {
 			case shared && owner == h && x.deleted && !named:
 				s.t.Errorf("%s saves %v, and its report lacks %s%s:\n%s", h, found.Writes, x.command, x.name, report)
 			case named && !x.tried:

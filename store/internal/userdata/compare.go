@@ -94,11 +94,16 @@ func (x row) hasNamesake(other recovery.Baseline) bool {
 	return false
 }
 
+// reusesAccessor reports whether this token has taken the place of a revoked one, which the other side still has.
+func (x row) reusesAccessor(other recovery.Baseline) bool {
+	return x.Kind == tokens && x.Created > other.Since && other.Rows[x.id()].Predates(other.Since)
+}
+
 // changes lists the rows that differ. Deletions leave no lasting trace, so a deleted row has the other side's description.
 func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []row) {
 	present := map[string]bool{}
 	for x := range s.rows(r) {
-		if x.Kind != deletions {
+		if x.Kind != deletions && !x.reusesAccessor(other) {
 			present[x.id()] = true
 		}
 		if x.difference = x.compare(other); x.difference != covered {

@@ -17,8 +17,9 @@ import (
 // side's other servers up to which index they must bring nothing back.
 func frame(entries []string, cluster string, since, last uint64) []string {
 	key := plain.Shell("kv/berth-repeated-1/" + url.PathEscape(cluster))
-	head := fmt.Sprintf("since=%d\napi GET %s'?raw'; repeated=0${out%% *}\n", since, key)
-	return slices.Concat([]string{head}, entries, []string{fmt.Sprintf("\nif unrepeated %d; then api PUT %s %[1]d; fi", last, key)})
+	head := fmt.Sprintf("since=%d\napi GET %s'?raw'; repeated=0${out%% *}", since, key)
+	tail := fmt.Sprintf("\nif $failed; then exit 1; elif unrepeated %d; then api PUT %s %[1]d; fi", last, key)
+	return slices.Concat([]string{head}, entries, []string{tail})
 }
 
 // report ends with the other side's new tokens.
@@ -48,38 +49,10 @@ func (s Server) entry(r *state.Reader, x row, other recovery.Baseline) string {
 	restored := x.Kind == keys && r.KVDeleted(x.Key, false) <= other.Since // this side has deleted no such key since
 	changedThere := x.difference == deleted && !x.revokes() && (x.Index > other.Since || restored)
 	if x.difference == disputed || changedThere {
-		return strings.Join(append([]string{"# " + title + ", which the other side has changed or deleted"}, commands...), "\n#   ")
+		return strings.Join(append([]string{"\n# " + title + ", which the other side has changed or deleted"}, commands...), "\n#   ")
 	}
-	return fmt.Sprintf("what=%s\nif %s; then\n%s\nelse skip; fi", quote(title), x.guard(index, other), strings.Join(commands, "\n"))
-}
-
-// readAt has the API paths of an object, and then of those that its deletion would affect.
-var readAt = map[string][]string{
-	keys:       {"kv/*"},
-	tokens:     {"acl/token/*"},
-	joinTokens: {"acl/token/*"},
-	roles:      {"acl/role/*", "acl/tokens?role=*"},
-	policies:   {"acl/policy/*", "acl/tokens?policy=*", "acl/roles?policy=*"},
-	queries:    {"query/*"},
-	externals:  {"catalog/node/*"},
-	autopilot:  {"operator/autopilot/configuration"},
-}
-
-// guard is the condition under which a change is still harmless when the report runs, which may be long after the comparison.
-func (x row) guard(index uint64, other recovery.Baseline) string {
-	guard := fmt.Sprint("unrepeated ", index)
-	for i, path := range readAt[x.Kind] {
-		switch path = plain.Shell(strings.Replace(path, "*", url.PathEscape(x.Key), 1)); {
-		case x.revokes():
-			return "exists " + path
-		case x.Kind == keys && x.difference != deleted: // api skips a failed check-and-set
-		case i == 0 && x.isIn(other):
-			guard += " && exists " + path + " && unchanged " + path
-		case i == 0, x.difference == deleted:
-			guard += " && unchanged " + path
-		}
-	}
-	return guard
+	guard := strings.Join(append(x.guards(index, other), s.linkGuards(r, x, other)...), " && ")
+	return fmt.Sprintf("\nwhat=%s\nif %s; then\n%s || fail\nelse skip; fi", quote(title), guard, strings.Join(commands, " &&\n"))
 }
 
 func (x row) deletion() string {

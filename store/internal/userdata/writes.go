@@ -23,15 +23,18 @@ func (s Server) writes(r *state.Reader, x row, other recovery.Baseline) []string
 	}
 	switch rec := x.rec; x.Kind {
 	case keys:
-		value := base64.StdEncoding.EncodeToString(rec.KV.Value)
-		return []string{fmt.Sprintf("api PUT 'kv/%s?cas=%d&flags=%d' '%s' 'base64 -d'", url.PathEscape(x.Key), cas, rec.KV.Flags, value)}
+		value := quote(string(rec.KV.Value))
+		if !plain.Printable(value) {
+			value = base64.StdEncoding.EncodeToString(rec.KV.Value) + " 'base64 -d'"
+		}
+		return []string{fmt.Sprintf("api PUT 'kv/%s?cas=%d&flags=%d' %s", url.PathEscape(x.Key), cas, rec.KV.Flags, value)}
 	case policies:
 		p := *rec.Policy
 		p.ID = ""
-		return []string{request("PUT", "acl/policy"+id, p)}
+		return []string{request("PUT", "acl/policy"+id, p), x.madeFlag() + "=yes"}
 	case roles:
 		role := apitypes.ACLRole{Name: x.Name, Description: rec.Role.Description, ACLGrants: s.grants(r, rec.Role.Grants, other)}
-		return []string{request("PUT", "acl/role"+id, role)}
+		return []string{request("PUT", "acl/role"+id, role), x.madeFlag() + "=yes"}
 	case tokens:
 		return []string{request("PUT", "acl/token"+id, s.token(r, rec.Token, other))}
 	case domainNames:
@@ -57,17 +60,17 @@ func (s Server) writes(r *state.Reader, x row, other recovery.Baseline) []string
 
 // isIn reports whether the other side has this object under the same ID.
 func (x row) isIn(other recovery.Baseline) bool {
-	return other.Rows[x.id()].Hash != "" || strings.HasPrefix(x.Key, berth.ACLReservedIDs) || other.Rows == nil && x.Predates(other.Since)
+	listed := other.Rows[x.id()].Hash != "" && !x.reusesAccessor(other)
+	return listed || strings.HasPrefix(x.Key, berth.ACLReservedIDs) || other.Rows == nil && x.Predates(other.Since)
 }
 
-// link goes by the name for a new object, which gets another ID. One that the other side has deleted is left out,
-// and so is one whose name may stand for other rights there.
+// link goes by the name for an object that the report creates, since it gets another ID.
 func (s Server) link(r *state.Reader, rec state.Record, other recovery.Baseline) []berth.ACLLink {
 	switch x := s.classify(r, rec); {
 	case x.Kind == "":
 	case x.foreign || x.isIn(other):
 		return []berth.ACLLink{{ID: x.Key}}
-	case !x.Predates(other.Since) && !x.hasNamesake(other):
+	default:
 		return []berth.ACLLink{{Name: x.Name}}
 	}
 	return nil

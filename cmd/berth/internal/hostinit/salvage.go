@@ -43,7 +43,20 @@ func (h *host) announce(ctx context.Context, next recovery.Baseline, other strin
 	case len(writes) > 0:
 		h.say("This server has changes that %s lacks: %v. Its data is moved aside, and saved in %s.", other, writes, h.dataDir)
 	}
+	if next.Since > 0 && lacksNames(next) && len(writes) > 0 {
+		h.say("That cluster runs an older release. For a report that repeats deletions and revocations, upgrade its servers first.")
+	}
 	return err != nil || next.Rows == nil || len(writes) > 0
+}
+
+// lacksNames reports whether the rows are those of 0.5.0.
+func lacksNames(next recovery.Baseline) bool {
+	for _, row := range next.Rows {
+		if row.Hash != "" {
+			return row.Kind == ""
+		}
+	}
+	return false
 }
 
 func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
@@ -102,7 +115,7 @@ func (h *host) salvage() (failed error) {
 			_ = root.Chtimes(mark, time.Time{}, time.Now().Add(-recovery.ExportTime)) // else doctor reports it later
 			h.say("Warning: this server's former data in %s is not exported: %v. %s",
 				filepath.Join(h.dataDir, path.Dir(mark)), err, problems.ExportRemedy)
-			if errors.Is(err, syscall.ENOSPC) {
+			if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 				failed = fmt.Errorf("this host is set up, but its former data is not exported: %w", err)
 			}
 			continue
@@ -130,8 +143,8 @@ func (h *host) export(root *os.Root, dir string) error {
 	if len(saved.Writes) > 0 {
 		h.say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
 	}
-	if next.Rows == nil && next.Since > 0 {
-		h.say("Warning: the two sides could not be compared. Tokens and other data that only this side has deleted are back.")
+	if next.Since > 0 && (next.Rows == nil || lacksNames(next)) {
+		h.say("Warning: the two sides could not be compared in full. Tokens and other data that only this side has deleted are back.")
 	}
 	for _, file := range exports {
 		if content := saved.Files[file.name]; content != nil {
@@ -164,20 +177,23 @@ func copyReport(content []byte) (file string, err error) {
 }
 
 const script = `# Each entry repeats a change that the cluster lacks. Review them, and run this file as root on this server.
-# It stops at the first that fails. To go on, remove the entries up to that one, and run it again.
-set -e; hash base64 curl grep
-skip() { printf 'Skipped, because the cluster may have changed since: %%s\n' "$what" >&2; }
+# If an entry fails, the others still run. Then mend or remove it, and run the file again.
+set -e; hash base64 curl grep; failed=false
+fail() { printf 'Failed: %%s\n' "$what" >&2; failed=true; }
+skip() { printf 'Skipped, as done already or in conflict with the cluster: %%s\n' "$what" >&2; }
 api() { # METHOD PATH [BODY [DECODER]]
-	out=$(printf %%s "$3" | ${4:-cat} | curl -sS -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
+	out=$(printf %%s "$3" | ${4:-cat} |
+		curl -sS --path-as-is -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
 	case "${out##* } $1 $2 $out" in
 	"200 $1 $2 false"*) skip ;;
 	200* | "404 GET"* | "403 GET acl/token/"*"ACL not found"*) ;;
-	*) echo "Failed: $1 $2: $out" >&2; exit 1 ;;
+	*) printf '%%s\n' "$1 $2: $out" >&2; [ "$1" != GET ] || exit 1; false ;;
 	esac
 }
 unrepeated() { [ "$1" -gt "$repeated" ]; }
 indexes() { printf %%s "$out" | grep -oE '"ModifyIndex":[0-9]+'; }
 exists() { api GET "$1"; [ -n "$(indexes)" ]; }
+created() { api GET "$1"; printf %%s "$out" | grep -q "\"CreateIndex\":$2,"; }
 unchanged() { api GET "$1"; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
 %s
 `
