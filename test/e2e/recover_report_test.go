@@ -113,3 +113,14 @@ func TestRecover_TheReportCannotNameDeletionsForAnOlderRelease(t *testing.T) {
 	b.repeats(b.says(a.serverLine(), "(?s)upgrade its servers first.*has deleted are back"))
 	a.sh("berth kv get new")
 }
+
+func TestRecover_TheReportResumesAfterAnInterruption(t *testing.T) {
+	const each = forkTools + "for n in 1 2 3 4 5 6; do "
+	a, b := forked(t, each+"berth acl policy create -name p$n; done")
+	b.sh(each + `id=$(api GET acl/policy/name/p$n | grep -oE '[0-9a-f-]{36}'); berth acl policy update -id $id -name old$n
+		berth acl policy create -name p$n -rules 'key "x" { policy = "write" }'; berth acl token create -secret $U$n -policy-name p$n; done`)
+	out := b.sh(a.serverLine())
+	b.says(`sed '/^what=.token/q' `+reportFile.FindString(out)+" >/run/part; . /run/part", "^$")
+	b.repeats(out)
+	a.sh(each + "berth kv put -token $U$n x y; done")
+}

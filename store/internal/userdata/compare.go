@@ -116,7 +116,12 @@ func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []row) {
 			list = append(list, row{Row: theirs, difference: deleted})
 		}
 	}
-	slices.SortFunc(list, func(a, b row) int { return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.Kind+a.Key, b.Kind+b.Key)) })
+	slices.SortFunc(list, func(a, b row) int {
+		if a.rank() == b.rank() && a.Kind == b.Kind && a.Kind != keys && a.Created != b.Created {
+			return cmp.Compare(a.Created, b.Created) // a renamed object frees its name for a newer one
+		}
+		return cmp.Or(a.rank()-b.rank(), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
+	})
 	return list
 }
 

@@ -72,7 +72,7 @@ func TestReport_SparesTheSideThatStays(t *testing.T) {
 		"a leading slash":            {tombstone("/"), rows{key("/k", "", 2)}, "\napi DELETE 'kv/%2Fk?cas=2'", "berth kv"},
 		"a restored key":             {nil, rows{key("k", "", 2)}, "\n#   berth kv delete", "\nberth"},
 		"a held key":                 {rows{key("k", "own", 7)}, rows{session, held}, "\n#   api PUT 'kv/k?cas=0&", "\napi"},
-		"a policy's namesake":        {rows{policy(one), token}, rows{policy(two)}, `&& [ "$made_`, "\napi PUT acl/policy"},
+		"a policy's namesake":        {rows{policy(one), token}, rows{policy(two)}, `&& needs "$marks"/` + one + "/", "\napi PUT acl/policy"},
 		"a token that is only there": {nil, rows{token}, "\n#   berth acl token delete -accessor-id " + one, "\nberth"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -102,7 +102,7 @@ func TestChanges_ALaggingServerHasDeletedNothing(t *testing.T) {
 // Reports of different releases share this key.
 func TestFrame_KeepsItsKey(t *testing.T) {
 	testutil.Equal(t, frame(nil, "ID.1", 5, 9), []string{
-		"since=5\napi GET kv/berth-repeated-1/ID.1'?raw'; repeated=0${out% *}",
+		"since=5; marks=kv/berth-repeated-1/ID.1\napi GET kv/berth-repeated-1/ID.1'?raw'; repeated=0${out% *}",
 		"\nif $failed; then exit 1; elif unrepeated 9; then api PUT kv/berth-repeated-1/ID.1 9; fi",
 	})
 }

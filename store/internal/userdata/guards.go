@@ -1,7 +1,6 @@
 package userdata
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"net/url"
 	"slices"
@@ -56,13 +55,13 @@ func (s Server) linkGuards(r *state.Reader, x row, other recovery.Baseline) (all
 		switch to := s.classify(r, state.Record{Policy: r.ACLPolicy(l.ID), Role: r.ACLRole(l.ID)}); {
 		case to.Kind == "": // this side has deleted it
 		case to.foreign, strings.HasPrefix(to.Key, berth.ACLReservedIDs), to.isIn(other) && to.compare(other) == covered:
-			all = append(all, "exists "+plain.Shell(readAt[to.Kind][0]+to.Key))
+			all = append(all, "needs "+plain.Shell(readAt[to.Kind][0]+to.Key))
 		default:
-			all = append(all, `[ "$`+to.madeFlag()+`" ]`)
+			all = append(all, "needs "+to.mark())
 		}
 	}
 	return all
 }
 
-// madeFlag is the shell variable that says that the report has written a policy or role.
-func (x row) madeFlag() string { return fmt.Sprintf("made_%.6x", sha256.Sum256([]byte(x.Key))) }
+// mark is the path of the key that says that a report has written this version of a policy or role.
+func (x row) mark() string { return fmt.Sprintf(`"$marks"/%s/%d`, plain.Shell(x.Key), x.Index) }

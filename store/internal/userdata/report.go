@@ -17,7 +17,7 @@ import (
 // side's other servers up to which index they must bring nothing back.
 func frame(entries []string, cluster string, since, last uint64) []string {
 	key := plain.Shell("kv/berth-repeated-1/" + url.PathEscape(cluster))
-	head := fmt.Sprintf("since=%d\napi GET %s'?raw'; repeated=0${out%% *}", since, key)
+	head := fmt.Sprintf("since=%d; marks=%s\napi GET %[2]s'?raw'; repeated=0${out%% *}", since, key)
 	tail := fmt.Sprintf("\nif $failed; then exit 1; elif unrepeated %d; then api PUT %s %[1]d; fi", last, key)
 	return slices.Concat([]string{head}, entries, []string{tail})
 }
@@ -28,7 +28,7 @@ func (s Server) report(r *state.Reader, changes []row, other recovery.Baseline) 
 	for _, x := range other.Rows {
 		if x.Kind == tokens && other.Since > 0 && !x.Predates(other.Since) {
 			theirs = append(theirs, fmt.Sprintf("# token %q, new on the other side; if this side has revoked a copy of it:\n#   %s",
-				x.Name, row{Row: x}.deletion()))
+				cmp.Or(x.Name, x.Key), row{Row: x}.deletion()))
 		}
 	}
 	slices.Sort(theirs)

@@ -31,10 +31,10 @@ func (s Server) writes(r *state.Reader, x row, other recovery.Baseline) []string
 	case policies:
 		p := *rec.Policy
 		p.ID = ""
-		return []string{request("PUT", "acl/policy"+id, p), x.madeFlag() + "=yes"}
+		return []string{request("PUT", "acl/policy"+id, p), "api PUT " + x.mark()}
 	case roles:
 		role := apitypes.ACLRole{Name: x.Name, Description: rec.Role.Description, ACLGrants: s.grants(r, rec.Role.Grants, other)}
-		return []string{request("PUT", "acl/role"+id, role), x.madeFlag() + "=yes"}
+		return []string{request("PUT", "acl/role"+id, role), "api PUT " + x.mark()}
 	case tokens:
 		return []string{request("PUT", "acl/token"+id, s.token(r, rec.Token, other))}
 	case domainNames:

@@ -178,9 +178,9 @@ func copyReport(content []byte) (file string, err error) {
 
 const script = `# Each entry repeats a change that the cluster lacks. Review them, and run this file as root on this server.
 # If an entry fails, the others still run. Then mend or remove it, and run the file again.
-set -e; hash base64 curl grep; failed=false
+set -e; hash base64 curl grep; failed=false; why=
 fail() { printf 'Failed: %%s\n' "$what" >&2; failed=true; }
-skip() { printf 'Skipped, as done already or in conflict with the cluster: %%s\n' "$what" >&2; }
+skip() { printf 'Skipped %%s: %%s\n' "$what" "${why:-it has changed in the cluster}" >&2; why=; }
 api() { # METHOD PATH [BODY [DECODER]]
 	out=$(printf %%s "$3" | ${4:-cat} |
 		curl -sS --path-as-is -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
@@ -190,10 +190,11 @@ api() { # METHOD PATH [BODY [DECODER]]
 	*) printf '%%s\n' "$1 $2: $out" >&2; [ "$1" != GET ] || exit 1; false ;;
 	esac
 }
-unrepeated() { [ "$1" -gt "$repeated" ]; }
+unrepeated() { [ "$1" -gt "$repeated" ] || { why='an earlier run has covered it'; false; }; }
 indexes() { printf %%s "$out" | grep -oE '"ModifyIndex":[0-9]+'; }
 exists() { api GET "$1"; [ -n "$(indexes)" ]; }
-created() { api GET "$1"; printf %%s "$out" | grep -q "\"CreateIndex\":$2,"; }
+needs() { exists "$1" || { why='the cluster lacks one of its policies or roles, so check its rights'; false; }; }
+created() { api GET "$1"; printf %%s "$out" | grep -q "\"CreateIndex\":$2," || { why='it is gone already'; false; }; }
 unchanged() { api GET "$1"; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
 %s
 `
