@@ -203,8 +203,13 @@ func (f *Facts) awaitsPromotion() bool {
 // mayVote reports whether a server is alive and is not a read replica.
 func (f *Facts) mayVote(node string) bool {
 	return slices.ContainsFunc(f.Members, func(m berth.Member) bool {
-		return m.Name == node && m.Status == berth.MemberAlive && m.Tags["nonvoter"] != "1"
+		return m.Name == node && WantsVote(m)
 	})
+}
+
+// WantsVote reports whether a server runs, and is no read replica.
+func WantsVote(m berth.Member) bool {
+	return m.Status == berth.MemberAlive && m.Tags["nonvoter"] != "1"
 }
 
 // tolerance reports a cluster that stops with the next failure. A lone server is a choice.

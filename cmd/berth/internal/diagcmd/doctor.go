@@ -144,7 +144,7 @@ func noteMissingVotes(e *cli.Env) {
 	members, _ := e.Agent.Agent().Members(ctx, client.MemberQuery{}) // raft and the catalog lack a server that the leader cannot reach
 	ownDatacenter := state.Leader != "" && slices.ContainsFunc(members, func(m berth.Member) bool { return m.Tags["id"] == state.Leader })
 	for _, m := range members {
-		mayVote := m.Tags["role"] == "consul" && m.Tags["nonvoter"] != "1" && m.Status == berth.MemberAlive
+		mayVote := m.Tags["role"] == "consul" && problems.WantsVote(m)
 		joining := time.Since(state.Servers[m.Tags["id"]].StableSince) < problems.PromotedWithin
 		if ownDatacenter && mayVote && !joining && !slices.Contains(state.Voters, m.Tags["id"]) {
 			e.Errorf("Note: the server %s runs, but has no vote. If this lasts, run `berth health` there.", plain.Line(m.Name))
