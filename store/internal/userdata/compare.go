@@ -136,7 +136,9 @@ func (x row) rank() int {
 	return slices.Index(inOrder, x.Kind)
 }
 
-func (x row) revokes() bool { return strings.HasPrefix(x.what(), "revoked ") }
+func (x row) revokes() bool {
+	return x.difference == deleted && (x.Kind == tokens || x.Kind == joinTokens)
+}
 
 func (x row) what() string {
 	if x.difference == deleted {

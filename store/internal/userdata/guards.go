@@ -33,7 +33,7 @@ func (x row) guards(index uint64, other recovery.Baseline) []string {
 			return []string{fmt.Sprint("created ", path, " ", x.Created)}
 		case x.Kind == keys && x.difference != deleted: // api skips a failed check-and-set
 		case i == 0 && x.isIn(other):
-			all = append(all, "exists "+path, "unchanged "+path)
+			all = append(all, "unchanged "+path, "found")
 		case i == 0 && (x.Kind == policies || x.Kind == roles):
 			all = append(all, "! exists "+plain.Shell(prefix+"name/"+url.PathEscape(x.Name)))
 		case i == 0, x.difference == deleted:

@@ -192,7 +192,8 @@ api() { # METHOD PATH [BODY [DECODER]]
 }
 unrepeated() { [ "$1" -gt "$repeated" ] || { why='an earlier run has covered it'; false; }; }
 indexes() { printf %%s "$out" | grep -oE '"ModifyIndex":[0-9]+'; }
-exists() { api GET "$1"; [ -n "$(indexes)" ]; }
+found() { [ -n "$(indexes)" ]; } # by the last request
+exists() { api GET "$1"; found; }
 needs() { exists "$1" || { why='the cluster lacks one of its policies or roles, so check its rights'; false; }; }
 created() { api GET "$1"; printf %%s "$out" | grep -q "\"CreateIndex\":$2," || { why='it is gone already'; false; }; }
 unchanged() { api GET "$1"; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
