@@ -117,9 +117,11 @@ install | upgrade)
 		systemctl --quiet is-active berth.service ||
 			echo "The service is not running. To start it, run: systemctl enable --now '$prefix/lib/systemd/system/berth.service'"
 	fi
+	[ "$action" = install ] || "$berth" host reconcile || true # it says why, and the installation stays as it was
 	;;
 remove)
 	if foreign_unit; then exit 0; fi
+	"$berth" host uninstall -dry-run 2>/dev/null | grep '^Warning:' >&2 || true
 	for record in /var/lib/berth*/host-dns.json; do # its copy too, and one in a moved data directory
 		[ ! -e "$record" ] || "$berth" host uninstall ||
 			fail "nothing was removed, because this host still resolves through berth"

@@ -15,7 +15,7 @@ import (
 )
 
 // hiddenCommands do not appear in the list of commands.
-var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup", "host reload", "host standby", "host watch"}
+var hiddenCommands = []string{"docs", "docs config", "docs man", "host lookup", "host reconcile", "host reload", "host standby", "host watch"}
 
 // specs lists all commands. The root has those that run an agent, or are about the program itself.
 func specs() []cli.Spec {

@@ -15,7 +15,7 @@ import (
 // showNothing are the commands that change something, run a program, or print one word or a document.
 var showNothing = []string{
 	"agent", "debug", "docs config", "docs man", "domain add", "domain remove", "event", "exec", "force-leave", "host confirm", "host install",
-	"host reload", "host standby", "host uninstall", "host watch", "init", "join", "join-token revoke", "keygen", "kv delete", "kv import", "kv put", "leave",
+	"host reconcile", "host reload", "host standby", "host uninstall", "host watch", "init", "join", "join-token revoke", "keygen", "kv delete", "kv import", "kv put", "leave",
 	"lock", "migrate cleanup", "migrate consul", "migrate hold", "monitor", "operator autopilot set-config",
 	"operator certificates enable", "operator federation accept", "operator raft remove-peer",
 	"operator raft transfer-leader", "recover", "registrator", "reload", "remove", "services deregister", "services register", "sidecar",

@@ -99,7 +99,7 @@ func TestResolver_BeforeEqualsAfter(t *testing.T) {
 
 			if c.upgraded {
 				h.Sh("apt-get install -y " + l.BuildRelease(testrelease.Fourth) + "; berth init -yes")
-				h.Sh(installPackage + "; berth host install -yes; " + startDocker)
+				h.Sh(installPackage + "; " + startDocker)
 			} else {
 				h.Sh(installPackage + "; berth init -yes")
 			}

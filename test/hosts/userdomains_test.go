@@ -67,15 +67,14 @@ func TestUserDomains_Resolved(t *testing.T) {
 	l := lab.New(t)
 	h := l.Cluster(1, exampleImage, fmt.Sprintf(useResolved, l.Address(53), ""),
 		"resolvectl domain eth0 example.com example.org; mkdir -p /etc/berth",
-		"echo 'registrator: {allow_hosts: [internal, example.org]}' >/etc/berth/domains.yaml")[0]
+		"echo 'registrator: {allow_hosts: [internal, lan, corp, example.org]}' >/etc/berth/domains.yaml")[0]
 	startNamed(h, "berth-gateway", "*.apps.internal")
 	testutil.Equal(t, h.Sh(addressOf("shop.apps.internal")), h.IP)
 	h.Await("berth doctor | grep '^No problems'")
 
 	h.Sh("berth domain add home.example.com")
 	startNamed(h, "wiki", "wiki.home.example.com,wiki.example.org")
-	before := h.Sh("berth host doctor")
-	h.Sh("berth host install -yes")
+	h.Await(addressOf("wiki.home.example.com") + " | grep -x " + h.IP)
 	for name, want := range map[string]string{
 		"wiki.home.example.com": h.IP, "wiki.example.org": h.IP, "shop.apps.internal": h.IP,
 		"www.home.example.com": publicAddress, "www.example.com": publicAddress,
@@ -84,15 +83,15 @@ func TestUserDomains_Resolved(t *testing.T) {
 			t.Errorf("%s gives %q, want %s", name, got, want)
 		}
 	}
-	if !strings.Contains(before, "does not route home.example.com to berth") {
-		t.Errorf("the doctor has not asked for the installation:\n%s", before)
-	}
 	h.Await("berth doctor | grep '^No problems'")
 	h.Sh("berth domain add example.org; berth host doctor | grep 'example.org is also a search domain'")
-	h.Sh("resolvectl domain eth0 lan; berth domain add lan; berth host install -yes")
-	startNamed(h, "shop", "shop.lan")
-	testutil.Equal(t, h.Sh(addressOf("shop.lan")), h.IP)
+	h.Sh("resolvectl domain eth0 lan ~office.corp")
+	startNamed(h, "shop", "shop.lan,shop.office.corp")
+	h.Await(addressOf("shop.lan") + " | grep -x " + h.IP + "; " + addressOf("shop.office.corp") + " | grep -x " + h.IP)
+	startNamed(h, "blog", "blog.lan")
+	testutil.Equal(t, h.Sh(addressOf("blog.lan")), h.IP) // a further name needs no further route
 	h.Sh("setpriv --reuid 65534 --regid 65534 --clear-groups berth host install --mode print 2>&1 | grep 'run this as root'")
 	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; resolvectl domain | grep '~home.example.com'")
-	h.Sh("berth domain remove home.example.com; berth host install -yes; ! resolvectl domain | grep '~home.example.com'")
+	h.Sh("berth domain remove home.example.com")
+	h.Await("resolvectl domain >/tmp/domains; ! grep '~home.example.com' /tmp/domains")
 }

@@ -179,7 +179,7 @@ func TestDeveloper(t *testing.T) {
 
 	for _, command := range []string{
 		"init", "recover", "sidecar", "host install", "host uninstall", "host status", "host doctor", "host confirm",
-		"host standby", "host watch", "host reload",
+		"host standby", "host watch", "host reload", "host reconcile",
 	} {
 		out, err := client.run(strings.Fields(command)...)
 		if err == nil || !strings.HasPrefix(out, "Error: `berth "+command+"` needs Linux: ") || strings.Count(out, "\n") != 1 {

@@ -17,6 +17,8 @@ import (
 
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/thishost"
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/platform"
 	"berth/internal/host/sockets"
 	"berth/internal/lookups"
@@ -166,6 +168,9 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 	install := "Run `berth host install` to make berth the resolver, or `berth host doctor` if it should be."
 	if !platform.Linux {
 		install = thishost.PrintAdvice + "."
+	} else if r, _ := record.Load(new(hostdns.Host)); r != nil && r.Mode == hostdns.Resolved {
+		install = "systemd-resolved gets a new domain within 10 s. If this lasts, run `berth host doctor`, " +
+			"and see docs/host-dns.md#your-domains-under-systemd-resolved."
 	}
 	got, err := Surroundings.Lookup(ctx, name)
 	var foreign ForeignResolverError

@@ -30,6 +30,7 @@ var linuxOnly = map[string]string{
 	"host doctor":    thishost.PrintAdvice,
 	"host confirm":   thishost.PrintAdvice,
 	"host standby":   thishost.PrintAdvice,
+	"host reconcile": thishost.PrintAdvice,
 	"host watch":     thishost.PrintAdvice,
 	"host reload":    "run `berth reload`",
 }

@@ -3,6 +3,8 @@ package hostcmd
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -15,12 +17,13 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/watcher"
 	"berth/internal/host/sdnotify"
 	"berth/internal/logs"
 )
 
-// unitSpecs are the commands that only systemd runs.
+// unitSpecs are the commands that only systemd and the packages run.
 var unitSpecs = []cli.Spec{{
 	Name: "host standby", Args: "IP:PORT...", Synopsis: "Forward outside names while no agent answers",
 	Help: "`berth host install` runs this command as berth-standby.service.",
@@ -31,6 +34,13 @@ var unitSpecs = []cli.Spec{{
 	Name: "host watch", Synopsis: "Repair resolv.conf and berth's address when other programs change them",
 	Help: "`berth host install` runs this command as berth-watch.service.",
 	New:  func() cli.Action { return new(hostWatch) },
+
+	UsageStatus: cli.ExitWrongUsage,
+}, {
+	Name: "host reconcile", Synopsis: "Bring this host's resolver settings up to date",
+	Help: "An upgrade of the package runs this command. Unlike `berth host install`, it makes no new\n" +
+		"installation, and leaves the files that you have changed.",
+	New: func() cli.Action { return new(hostReconcile) },
 
 	UsageStatus: cli.ExitWrongUsage,
 }, {
@@ -86,6 +96,23 @@ func (*hostWatch) Run(e *cli.Env, args []string) int {
 			watcher.Run(ctx, h, program, logs.New(e.Stdout, slog.LevelInfo, false).Logger())
 		}
 		return err
+	})
+}
+
+type hostReconcile struct{}
+
+func (*hostReconcile) Flags(*cli.FlagSet) {}
+
+func (*hostReconcile) Run(e *cli.Env, args []string) int {
+	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
+		if h.EUID() != 0 {
+			return errors.New("this command changes files of the system and needs root")
+		}
+		h.Details = io.Discard
+		if err := install.Reconcile(ctx, h); err != nil && !errors.Is(err, hostdns.ErrNotInstalled) {
+			return fmt.Errorf("this host's resolver settings were not updated: %w\nCorrect that, and run `berth host install`", err)
+		}
+		return nil
 	})
 }
 

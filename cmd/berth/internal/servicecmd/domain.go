@@ -55,7 +55,6 @@ func (c *domainAddCommand) Run(e *cli.Env, args []string) int {
 		return domainError(e, "adding the domain", err)
 	}
 	e.Printf("Names below %s come from %s, on all hosts of this datacenter.", d.Name, nameSources(d))
-	e.Printf("On each host with systemd-resolved, run `berth host install` again.")
 	if !platform.Linux {
 		e.Printf("On this Mac, run the commands that `berth host install --mode print` shows.")
 	}

@@ -49,6 +49,7 @@ var examinations = []examination{
 	{instant((*doctor).searchList), inCommands, problems.KindHostSettings},
 	{(*doctor).standby, inCommands, problems.KindHostSettings},
 	{instant((*doctor).watcher), inCommands, problems.KindHostSettings},
+	{instant((*doctor).hooks), asText, problems.KindHostSettings},
 	{instant((*doctor).link), inCommands, problems.KindHostDNS},
 	{(*doctor).userRoutes, inCommands, problems.KindHostSettings},
 	{instant((*doctor).nsswitch), inCommands, problems.KindHostDNS},
@@ -90,6 +91,20 @@ type doctor struct {
 	noRecord error // why r is nil
 	list     []sockets.Socket
 	out      []hostdns.Finding
+}
+
+// settledRecord is record.Load once a change that is under way has ended, which would look like an interrupted one.
+func settledRecord(ctx context.Context, h *hostdns.Host) (*record.Record, error) {
+	r, err := record.Load(h)
+	if err != nil || r.Phase != record.PhaseApplying {
+		return r, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, h.SettleTime())
+	defer cancel()
+	if unlock, err := record.Lock(ctx, h); err == nil {
+		defer unlock()
+	}
+	return record.Load(h)
 }
 
 // newDoctor takes the results of Load.
@@ -139,7 +154,7 @@ func (d *doctor) examineAll(ctx context.Context) []hostdns.Finding {
 
 // Run looks for what keeps names from resolving, and says how to repair it. Its error says how many findings are bad.
 func Run(ctx context.Context, h *hostdns.Host, o install.Options) (findings []Finding, err error) {
-	r, noRecord := record.Load(h)
+	r, noRecord := settledRecord(ctx, h)
 	if errors.Is(noRecord, hostdns.ErrNotInstalled) {
 		noRecord = cmp.Or(record.CheckUnrecorded(h), hostdns.ErrNotInstalled)
 	}

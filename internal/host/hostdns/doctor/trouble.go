@@ -46,7 +46,7 @@ func (noPrograms) Run(context.Context, string, ...string) (string, error) {
 // Diagnose returns the faults that Doctor would print, if the agent with the HTTP port api is this host's resolver. When
 // ctx ends, it returns those of the examinations that were finished.
 func Diagnose(ctx context.Context, h *hostdns.Host, api uint16) []problems.Finding {
-	r, noRecord := record.Load(h)
+	r, noRecord := settledRecord(ctx, h)
 	if _, forContainers := probe.ContainerDNS(h); r == nil && !forContainers {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/resolvconf"
 )
 
@@ -60,8 +61,17 @@ func Adopt(ctx context.Context, h *hostdns.Host, r *record.Record) error {
 	if err != nil {
 		return err
 	}
-	next := *r
-	next.Mode, next.Changes = p.o.Mode, merged(r.Changes, p.changes)
+	isResolvConf := func(c record.Change) bool { return c.Path == hostdns.ResolvConfPath }
+	next := *r // the changes of a former mode stay, since its program may get the file back, as when a VPN ends
+	next.Mode, next.Changes = p.o.Mode, slices.Clone(r.Changes)
+	if i := slices.IndexFunc(p.changes, isResolvConf); i >= 0 {
+		next.Changes = merged(next.Changes, p.changes[i:i+1])
+	} else {
+		next.Changes = slices.DeleteFunc(next.Changes, isResolvConf)
+	}
+	if next.Mode != r.Mode && next.Mode != hostdns.ResolvConfFile { // another manager has to be configured
+		return p.amend(ctx, next)
+	}
 	if !reflect.DeepEqual(&next, r) { // a renewed lease changes nothing
 		if err := record.Save(h, &next); err != nil {
 			return err
@@ -76,8 +86,13 @@ func Adopt(ctx context.Context, h *hostdns.Host, r *record.Record) error {
 		}
 	}
 	p.upstreams = hostfile.Entry{}
-	p.changes = slices.DeleteFunc(p.changes, func(c record.Change) bool { return c.Path == hostdns.ResolvConfPath })
-	return p.change(ctx)
+	p.changes = slices.DeleteFunc(p.changes, func(c record.Change) bool { return c.Path == "" || next.Wrote(c.Path) })
+	if len(p.changes) > 0 && next.Mode == hostdns.ResolvConfFile { // the hook for a DHCP client that has come after berth
+		if err := p.amend(ctx, next); err != nil {
+			h.ReportStep(hostdns.Warn, "%v", err) // resolv.conf is repaired all the same
+		}
+	}
+	return tailscale.Reload(ctx, h)
 }
 
 // planAdoption also returns the resolv.conf on which the plan is based.
@@ -98,9 +113,6 @@ func planAdoption(h *hostdns.Host, r *record.Record) (_ *plan, found hostfile.En
 	o.chooseServers(h, f)
 	p := &plan{h: h, o: o, f: f}
 	err = errors.Join(p.keepTLS(), p.resolver())
-	if o.Mode == r.Mode {
-		p.changes = slices.DeleteFunc(p.changes, func(c record.Change) bool { return c.Path != hostdns.ResolvConfPath })
-	}
 	return p, now.Entry, err
 }
 
@@ -113,21 +125,6 @@ func writersMode(r *record.Record, now *probe.Facts) string {
 		return hostdns.ResolvConfFile // somebody has written through the owner's link
 	}
 	return now.Owner
-}
-
-// merged returns the recorded changes with the planned ones in their places. Those of a former mode stay, since its program
-// may get the file back, as when a VPN ends.
-func merged(recorded, planned []record.Change) (all []record.Change) {
-	planned = slices.Clone(planned)
-	for _, c := range recorded {
-		if i := slices.IndexFunc(planned, func(p record.Change) bool { return p.Path == c.Path && p.Step == c.Step }); i >= 0 {
-			all = append(all, planned[i])
-			planned = slices.Delete(planned, i, i+1)
-		} else if c.Path != hostdns.ResolvConfPath {
-			all = append(all, c)
-		}
-	}
-	return append(all, planned...)
 }
 
 // followUpstreams saves new upstreams. The agent notices a new content, but chooses its file only at a reload.

@@ -10,14 +10,26 @@ import (
 	"berth/internal/host/hostdns/record"
 )
 
-// waitConfirmed returns nil if `berth host confirm` has succeeded. After an error that command no longer succeeds.
-func waitConfirmed(ctx context.Context, h *hostdns.Host, limit time.Duration) error {
+// waitConfirmed returns nil if `berth host confirm` has kept the installation r, and rolls back otherwise.
+// The rollback may be the user's only way back to the host, so neither a stuck writer nor a full disk prevents it.
+func waitConfirmed(ctx context.Context, h *hostdns.Host, r *record.Record, limit time.Duration) error {
 	h.Printf("Run `berth host confirm` within %v, or this is undone.\n", limit)
-	if err := pollConfirmed(ctx, h, limit); err != nil && !closeConfirmation(h) {
-		return err
+	cause := pollConfirmed(ctx, h, limit)
+	ctx, cancel := context.WithTimeout(context.Background(), h.SettleTime())
+	defer cancel()
+	if unlock, err := record.Lock(ctx, h); err == nil {
+		defer unlock()
 	}
-	h.Println("Confirmed.")
-	return nil
+	switch now, err := record.Load(h); {
+	case errors.Is(err, hostdns.ErrNotInstalled), err == nil && !now.ConfirmBy.Equal(r.ConfirmBy):
+		return fmt.Errorf("not confirmed, and %w by another process", hostdns.ErrRolledBack)
+	case cause == nil, err == nil && now.Phase == record.PhaseInstalled:
+		h.Println("Confirmed.")
+		return nil
+	}
+	r.Phase = record.PhaseApplying // it is too late to confirm
+	_ = record.Save(h, r)
+	return rollBack(h, r, cause)
 }
 
 // pollConfirmed waits until `berth host confirm` has changed the record.
@@ -42,25 +54,6 @@ func pollConfirmed(ctx context.Context, h *hostdns.Host, limit time.Duration) er
 			return fmt.Errorf("interrupted before it was confirmed: %w", context.Cause(ctx))
 		}
 	}
-}
-
-// closeConfirmation looks at the record a last time, and marks an unconfirmed installation as unfinished.
-// The rollback may be the user's only way back to the host, so neither a stuck writer nor a full disk prevents it.
-func closeConfirmation(h *hostdns.Host) (confirmed bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), h.SettleTime())
-	defer cancel()
-	if unlock, err := record.Lock(ctx, h); err == nil {
-		defer unlock()
-	}
-	r, err := record.Load(h)
-	if err != nil {
-		return false
-	}
-	if r.Phase == record.PhaseWaiting {
-		r.Phase = record.PhaseApplying
-		_ = record.Save(h, r)
-	}
-	return r.Phase == record.PhaseInstalled
 }
 
 // Confirm keeps an installation that waits for confirmation.
@@ -93,8 +86,7 @@ func Confirm(ctx context.Context, h *hostdns.Host, dryRun bool) error {
 	case h.EUID() != 0:
 		return errors.New("confirming needs root: sudo berth host confirm")
 	}
-	r.Phase, r.ConfirmBy = record.PhaseInstalled, time.Time{}
-	if err := record.Save(h, r); err != nil {
+	if err := record.Save(h, r.Finished()); err != nil {
 		return err
 	}
 	h.Println("Confirmed, mode", r.Mode)

@@ -17,6 +17,7 @@ import (
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/sockets"
+	"berth/internal/version"
 )
 
 // pollEvery is how often an installation looks at what it waits for.
@@ -134,10 +135,10 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 	return f, noRecord
 }
 
-// record describes the plan, as an installation that has begun.
+// record describes the plan as an installation.
 func (p *plan) record(names []string) *record.Record {
 	o, now := p.o, p.h.Time().UTC()
-	r := &record.Record{Phase: record.PhaseApplying, Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain,
+	r := &record.Record{Release: version.Number(), Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain,
 		Installed: now, Changes: p.changes}
 	r.Choices, r.HandedOver = &o.asked, p.handedOver
 	if slices.Contains(names, hostdns.Absolute(o.TestName)) {
@@ -147,6 +148,7 @@ func (p *plan) record(names []string) *record.Record {
 		r.DockerReplaced = []string{hostdns.OwnAddr.String()}
 	}
 	if old := p.f.old; old != nil {
+		r.AddedDomains = old.AddedDomains
 		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
 		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated
 		r.Installed, r.DockerUpdated, r.DockerReplaced = old.Installed, old.DockerUpdated, old.DockerReplaced
@@ -161,49 +163,42 @@ func (p *plan) record(names []string) *record.Record {
 }
 
 // apply makes the changes and tests them. It undoes them when the test fails or the user does not confirm.
-func (p *plan) apply(ctx context.Context, names []string) (err error) {
-	h, o, r := p.h, p.o, p.record(names)
-	rollBack := func(cause error) error { return undoFailed(h, r, cause) }
+func (p *plan) apply(ctx context.Context, names []string) error {
+	if err := p.h.MakeDir(hostdns.StateCopy); err != nil { // the lock is there too
+		return err
+	}
+	unlock, err := record.Lock(ctx, p.h)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	if p.f.old == nil {
-		err = os.RemoveAll(h.Path(hostdns.CopyDir)) // an earlier release leaves it behind when it uninstalls
-	} else {
-		rollBack, err = p.checkpoint()
+		_ = os.Remove(p.h.Path(hostdns.UpstreamsCopy)) // an earlier release leaves it behind when it uninstalls
 	}
-	if err != nil {
-		return err
-	}
+	return p.applyAndUnlock(ctx, names, unlock)
+}
+
+// applyAndUnlock is apply for the holder of the lock, which a confirmation needs too.
+func (p *plan) applyAndUnlock(ctx context.Context, names []string, unlock func()) error {
+	h, r := p.h, p.record(names)
 	retired := &removal{h: h, r: p.retired()}
-	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
-	// The watcher leaves an unfinished installation alone.
-	if err := saveLocked(ctx, h, r); err != nil {
-		return err
-	}
-	retired.files()
 	written := p.pendingFiles()
-	r.Changes = p.changes
-	err = p.change(ctx)
-	if err == nil {
-		retired.commands(ctx)
-	}
-	if err == nil && len(names) > 0 {
-		h.Detailf("Test of this host's resolver:\n")
-		err = verify(ctx, h, o, names)
-	}
-	if err == nil {
-		err = p.compare(ctx)
-	}
-	if err == nil {
-		r.Phase = record.PhaseInstalled
-		if o.Confirm > 0 {
-			r.Phase, r.ConfirmBy = record.PhaseWaiting, h.Time().Add(o.Confirm).UTC()
+	r.Changes = slices.Concat(retired.r.Changes, p.changes) // in case this process is killed
+	err := p.transact(r, func() error {
+		retired.files()
+		r.Changes = p.changes
+		if err := p.change(ctx); err != nil {
+			return err
 		}
-		err = saveLocked(ctx, h, r)
-	}
-	if err == nil && o.Confirm > 0 {
-		err = waitConfirmed(ctx, h, o.Confirm)
+		retired.commands(ctx)
+		return p.test(ctx, names)
+	})
+	unlock()
+	if err == nil && p.o.Confirm > 0 {
+		err = waitConfirmed(ctx, h, r, p.o.Confirm)
 	}
 	if err != nil {
-		return rollBack(err)
+		return err
 	}
 	p.showResult(written)
 	if retired.r.Wrote(hostdns.DaemonJSON) {
@@ -216,14 +211,15 @@ func (p *plan) apply(ctx context.Context, names []string) (err error) {
 	return nil
 }
 
-// saveLocked saves the record so that no other writer comes between its two files.
-func saveLocked(ctx context.Context, h *hostdns.Host, r *record.Record) error {
-	unlock, err := record.Lock(ctx, h)
-	if err != nil {
-		return err
+// test looks up the names, and those of the baseline.
+func (p *plan) test(ctx context.Context, names []string) error {
+	if len(names) > 0 {
+		p.h.Detailf("Test of this host's resolver:\n")
+		if err := verify(ctx, p.h, p.o, names); err != nil {
+			return err
+		}
 	}
-	defer unlock()
-	return record.Save(h, r)
+	return p.compare(ctx)
 }
 
 // change makes the changes in order.
@@ -291,19 +287,4 @@ func tellAgent(ctx context.Context, h *hostdns.Host, port uint16) {
 			}
 		}
 	}
-}
-
-// undoFailed undoes an installation that failed because of cause.
-func undoFailed(h *hostdns.Host, r *record.Record, cause error) error {
-	h.Detailf("Rolling back: %v\n", cause)
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	if left := (&removal{h: h, r: r}).run(ctx); len(left) > 0 {
-		return fmt.Errorf("%w, and rolling back is not complete, see above; `berth host uninstall` tries again", cause)
-	}
-	if err := record.Forget(h); err != nil {
-		return fmt.Errorf("%w, %w, but the record remains: %w", cause, hostdns.ErrRolledBack, err)
-	}
-	tellAgent(ctx, h, h.DNSPort())
-	return fmt.Errorf("%w; %w, everything is as before", cause, hostdns.ErrRolledBack)
 }

@@ -2,14 +2,11 @@ package install
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
@@ -105,7 +102,11 @@ func without(list, others []record.Change) []record.Change {
 // pending reports whether a file is not yet as a change wants it.
 func pending(h *hostdns.Host, c record.Change) bool {
 	now, err := hostfile.Read(h.Path(c.Path))
-	return c.Path != "" && (err != nil || !now.Same(c.After))
+	return c.Path != "" && !c.Spared && (err != nil || !now.Same(c.After))
+}
+
+func anyPending(h *hostdns.Host, changes []record.Change) bool {
+	return slices.ContainsFunc(changes, func(c record.Change) bool { return pending(h, c) })
 }
 
 // inPlace reports whether the earlier installation is what the plan would make, and all of it works.
@@ -113,8 +114,8 @@ func (p *plan) inPlace() bool {
 	h, old := p.h, p.f.old
 	_, err := record.Read(h.Path(hostdns.RecordFile))
 	intact := err == nil || errors.Is(err, fs.ErrPermission) // else old is its copy
-	return old != nil && intact && old.Phase != record.PhaseApplying && old.Mode == p.o.Mode && p.f.connected &&
-		len(p.retired().Changes) == 0 && !slices.ContainsFunc(p.changes, func(c record.Change) bool { return pending(h, c) }) && !p.newUpstreams() &&
+	return old != nil && intact && old.Phase == record.PhaseInstalled && old.Mode == p.o.Mode && p.f.connected &&
+		len(p.retired().Changes) == 0 && !anyPending(h, p.changes) && !p.newUpstreams() &&
 		len(record.Differences(h, old)) == 0 && (old.Choices == nil || *old.Choices == p.o.asked) &&
 		(!p.o.Link || slices.Contains(h.Addresses(), hostdns.Address{Interface: hostdns.LinkName, Addr: hostdns.LinkAddr})) &&
 		(p.o.unit == nil || h.HasOwnAddr() && record.StandbyRuns(h, old) && h.Exists(hostdns.WatchDir))
@@ -123,32 +124,4 @@ func (p *plan) inPlace() bool {
 // newUpstreams reports whether the plan replaces those of an earlier installation.
 func (p *plan) newUpstreams() bool {
 	return p.f.old != nil && p.upstreams.Kind != "" && pending(p.h, record.Change{Path: hostdns.UpstreamsFile, After: p.upstreams})
-}
-
-// checkpoint returns a function that goes back to the earlier installation, with its files as they are now.
-func (p *plan) checkpoint() (rollBack func(cause error) error, err error) {
-	h, old := p.h, p.f.old
-	back := &plan{h: h, f: p.f}
-	if back.upstreams, err = record.UpstreamsEntry(h); err != nil {
-		return nil, err
-	}
-	for _, c := range (&record.Record{Changes: slices.Concat(p.changes, p.retired().Changes)}).Files() {
-		now, err := hostfile.Read(h.Path(c.Path))
-		if err != nil {
-			return nil, err
-		}
-		back.changes = append(back.changes, record.Change{Path: c.Path, After: now})
-	}
-	back.changes = append(back.changes, slices.DeleteFunc(slices.Clone(old.Changes), func(c record.Change) bool { return c.Path != "" })...)
-	return func(cause error) error {
-		h.Detailf("Rolling back: %v\n", cause)
-		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-		defer cancel()
-		err := back.change(ctx)
-		(&removal{h: h, r: &record.Record{Changes: without(p.changes, old.Changes)}}).commands(ctx)
-		if err = errors.Join(err, saveLocked(ctx, h, old)); err != nil {
-			return fmt.Errorf("%w, and rolling back is not complete: %w", cause, err)
-		}
-		return fmt.Errorf("%w; %w, the earlier installation stays", cause, hostdns.ErrRolledBack)
-	}, nil
 }

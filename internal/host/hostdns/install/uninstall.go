@@ -50,12 +50,17 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 		if r.Wrote(hostdns.DaemonJSON) && dockerdMayNameBerth(h, r) {
 			h.Println("Docker has to restart afterwards. " + probe.RestartEffect(ctx, h))
 		}
+		warnOfContainers(ctx, h, r)
 		return nil
 	}
 	if h.EUID() != 0 {
 		return errors.New("uninstalling changes files of the system and needs root: sudo berth host uninstall; --dry-run shows the plan without")
 	}
-	if left := u.run(ctx); len(left) > 0 {
+	if h.Exists(hostdns.WatchDir) { // if this process is killed, the watcher finishes
+		r.Phase, r.Rollback = record.PhaseApplying, new(record.Rollback)
+		_ = record.Save(h, r) // a full disk must not prevent an uninstall
+	}
+	if left := u.run(context.WithoutCancel(ctx)); len(left) > 0 {
 		return fmt.Errorf("not restored: %s; the originals are in %s. --force restores them anyway",
 			strings.Join(left, ", "), h.Path(hostdns.RecordFile))
 	}

@@ -94,6 +94,13 @@ func (r *Record) encode(withCommands bool) (hostfile.Entry, error) {
 		}
 		out.Changes = append(out.Changes, c)
 	}
+	if r.Rollback != nil { // it has the content of files too
+		for _, c := range r.Rollback.Changes {
+			if c.After.Kind == hostfile.Plain {
+				e.Mode &= c.After.Mode | 0o600
+			}
+		}
+	}
 	data, err := json.MarshalIndent(out, "", "  ")
 	e.Data = append(data, '\n')
 	return e, err

@@ -13,6 +13,7 @@ import (
 )
 
 // Lock keeps the watcher and the commands from changing an installation at the same time. It waits until ctx ends.
+// unlock may be called twice.
 func Lock(ctx context.Context, h *hostdns.Host) (unlock func(), err error) {
 	f, err := os.OpenFile(h.Path(hostdns.CopyDir+"/lock"), os.O_CREATE|os.O_RDONLY, 0o600)
 	if err != nil { // there is no installation, or this user cannot change it

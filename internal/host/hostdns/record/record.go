@@ -32,7 +32,7 @@ type Record struct {
 	Domain    string    `json:"domain"`
 	TestName  string    `json:"test_name,omitempty"` // outside the catalog, and resolved at the installation; "": none did
 	Installed time.Time `json:"installed"`
-	ConfirmBy time.Time `json:"confirm_by,omitzero"`
+	ConfirmBy time.Time `json:"confirm_by,omitzero"` // it stays, so that the waiting command recognizes its record
 	Changes   []Change  `json:"changes"`
 
 	// Choices is nil in the records of releases up to 0.3.0.
@@ -46,6 +46,26 @@ type Record struct {
 	// DockerReplaced are the servers that daemon.json had until DockerUpdated, or from an installation that was removed.
 	// dockerd keeps them until it restarts.
 	DockerReplaced []string `json:"docker_replaced,omitempty"`
+
+	// Release has planned the installation last. It is empty up to 0.5.0.
+	Release string `json:"release,omitempty"`
+	// AddedDomains are those of `berth domain` when the watcher last routed them, so that it can tell a removal.
+	AddedDomains []string `json:"added_domains,omitempty"`
+	// Rollback is set while a change is unfinished, except by releases up to 0.5.0.
+	Rollback *Rollback `json:"rollback,omitempty"`
+}
+
+// Rollback is the way back from an unfinished change.
+type Rollback struct {
+	Earlier   *Record        `json:"earlier,omitempty"` // nil: back to a host without berth
+	Changes   []Change       `json:"changes,omitempty"` // which restore the earlier installation
+	Upstreams hostfile.Entry `json:"upstreams,omitzero"`
+}
+
+// Finished returns the record as it is once its change is kept.
+func (r Record) Finished() *Record {
+	r.Phase, r.Rollback = PhaseInstalled, nil
+	return &r
 }
 
 // Change is a file that install wrote, or a program that it ran.
@@ -62,6 +82,9 @@ type Change struct {
 	Args    []string `json:"args,omitempty"`
 	Stdin   string   `json:"stdin,omitempty"`
 	Lenient bool     `json:"lenient,omitempty"` // a failure is shown and ignored
+
+	// Spared marks, in a plan, a recorded change that is not made again.
+	Spared bool `json:"-"`
 
 	// Releases up to 0.4.0 write and run these command lines instead of a step.
 	LegacyDo   []string `json:"do,omitempty"`

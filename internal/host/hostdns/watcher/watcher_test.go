@@ -29,10 +29,10 @@ type watched struct {
 func newWatched(t *testing.T, prepare func(*hosttest.Bench), o install.Options) *watched {
 	w := &watched{Bench: hosttest.New(t), now: time.Now()}
 	w.Now = func() time.Time { return w.now }
-	w.keeper = &keeper{h: w.Host, log: slog.New(slog.NewTextHandler(w.Out, nil))}
 	prepare(w.Bench)
 	hosttest.UnderSystemd(w.Bench)
 	testutil.NoError(t, install.Apply(t.Context(), w.Host, o))
+	w.keeper = newKeeper(w.Host, slog.New(slog.NewTextHandler(w.Out, nil)))
 	return w
 }
 

@@ -1,0 +1,106 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/version"
+)
+
+// Reconcile is Install without a user: it brings an installation up to date, with its recorded choices. It leaves the files
+// that the administrator has changed, and takes over no port. It returns ErrNotInstalled if there is no installation.
+func Reconcile(ctx context.Context, h *hostdns.Host) error {
+	unlock, err := record.Lock(ctx, h)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	old, err := Resume(h)
+	if err != nil {
+		return err
+	}
+	p, err := planUpdate(ctx, h, old)
+	if err != nil {
+		return err
+	}
+	if old.Phase == record.PhaseInstalled && !anyPending(h, p.changes) && len(p.retired().Changes) == 0 {
+		old.Release = version.Number()
+		return record.Save(h, old)
+	}
+	p.baseline = p.takeBaseline(ctx)
+	giveBack, err := p.lendOwnAddr(ctx)
+	if err != nil {
+		return err
+	}
+	defer giveBack()
+	names, err := p.preflight(ctx)
+	if err != nil {
+		return err
+	}
+	return p.applyAndUnlock(ctx, names, unlock)
+}
+
+// Outdated reports whether Reconcile has yet to see an installation. An earlier release leaves no way back from an
+// interrupted command, so Reconcile finishes that.
+func Outdated(r *record.Record) bool { return r.Release != version.Number() }
+
+func planUpdate(ctx context.Context, h *hostdns.Host, old *record.Record) (*plan, error) {
+	var o Options
+	f, err := prepare(h, &o)
+	if err != nil {
+		return nil, err
+	}
+	if o.unit == nil && old.Wrote(hostdns.StandbyUnit) { // the plan would remove the units
+		return nil, errors.New("no agent runs under systemd: see `berth status`")
+	}
+	o.olderAgent = isOlderAgent(ctx, o)
+	edited := slices.DeleteFunc(old.Files(), func(c record.Change) bool { return !editedSince(h, old, c) })
+	o.Docker = o.Docker && old.Wrote(hostdns.DaemonJSON) && !editedSince(h, old, old.Change(hostdns.DaemonJSON))
+	p, err := newPlan(h, o, f)
+	if err != nil {
+		return nil, err
+	}
+	p.changes = merged(p.changes, spared(edited))
+	if !p.newUpstreams() {
+		p.upstreams = hostfile.Entry{}
+	}
+	return p, nil
+}
+
+// editedSince reports whether the administrator has changed a file of r. resolv.conf has many writers, and is adopted instead.
+func editedSince(h *hostdns.Host, r *record.Record, c record.Change) bool {
+	now, err := hostfile.Read(h.Path(c.Path))
+	return r.Phase != record.PhaseApplying && c.Path != hostdns.ResolvConfPath && (err != nil || c.Difference(now) != "")
+}
+
+// spared returns the changes for a plan that keeps them in the record without making them.
+func spared(changes []record.Change) []record.Change {
+	changes = slices.Clone(changes)
+	for i := range changes {
+		changes[i].Spared = true
+	}
+	return changes
+}
+
+// merged returns changes with those of update in their places.
+func merged(changes, update []record.Change) []record.Change {
+	all := slices.Clone(changes)
+	for _, c := range update {
+		if i := slices.IndexFunc(changes, func(o record.Change) bool { return o.Path == c.Path && o.Step == c.Step }); i >= 0 {
+			all[i] = c
+		} else {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// amend makes the plan's changes without a test, and adds them to the record r, which is otherwise kept.
+func (p *plan) amend(ctx context.Context, r record.Record) error {
+	r.Changes = merged(spared(r.Changes), p.changes)
+	return p.transact(&r, func() error { return p.change(ctx) })
+}

@@ -1,0 +1,168 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hosttest"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
+)
+
+// killer ends the goroutine in place of a program, once the record is unfinished and so many programs have run.
+type killer struct {
+	*hosttest.FakeRunner
+	h    *hostdns.Host
+	left int
+}
+
+func (k *killer) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
+	if r, err := record.Load(k.h); err == nil && r.Phase == record.PhaseApplying {
+		if k.left--; k.left < 0 {
+			runtime.Goexit()
+		}
+	}
+	return k.FakeRunner.Run(ctx, stdin, argv...)
+}
+
+// killedAt runs a command up to its nth program, and reports whether it has that many.
+func killedAt(b *hosttest.Bench, n int, command func() error) bool {
+	k := &killer{b.Programs, b.Host, n}
+	b.Run = k
+	var done sync.WaitGroup
+	done.Go(func() { _ = command() })
+	done.Wait()
+	b.Run = b.Programs
+	return k.left < 0
+}
+
+func TestResume_AfterAKillAtEachStep(t *testing.T) {
+	for _, host := range []string{"dhclient", "resolved", "networkmanager", "openresolv"} {
+		for _, what := range []string{"first", "again", "uninstall"} {
+			t.Run(host+"/"+what, func(t *testing.T) {
+				t.Parallel()
+				for n := 0; ; n++ {
+					b := hosttest.New(t)
+					hosttest.Hosts[host](b)
+					hosttest.UnderSystemd(b)
+					want, wantErr := files(b), hostdns.ErrNotInstalled
+					command := func() error { return Apply(t.Context(), b.Host, Options{Search: hostdns.Last, NoDocker: true}) }
+					if what != "first" {
+						applyPlan(t, b, Options{})
+					}
+					if what == "again" {
+						want, wantErr = files(b), nil
+					} else if what == "uninstall" {
+						command = func() error { return Uninstall(t.Context(), b.Host, false, false) }
+					}
+					if !killedAt(b, n, command) {
+						testutil.Equal(t, n > 3, true)
+						return
+					}
+					r, err := Resume(b.Host)
+					if !errors.Is(err, wantErr) || r != nil && (r.Phase != record.PhaseInstalled || record.Differences(b.Host, r) != nil) {
+						t.Fatalf("after %d programs: %v, %+v", n, err, r)
+					}
+					sameFiles(t, files(b), want)
+				}
+			})
+		}
+	}
+}
+
+func TestResume_KeepsWhatOthersHaveWrittenSince(t *testing.T) {
+	b := hosttest.New(t)
+	hosttest.UnderSystemd(b)
+	applyPlan(t, b, Options{})
+	killedAt(b, 1, func() error { return Apply(t.Context(), b.Host, Options{Search: hostdns.Last}) })
+	b.Write(hostdns.DaemonJSON, `{"debug": true}`)
+	testutil.NoError(t, hosttest.ErrorOf(Resume(b.Host)))
+	wantPhase(b, record.PhaseInstalled)
+	testutil.Equal(t, b.Read(hostdns.DaemonJSON), `{"debug": true}`)
+}
+
+// The command stands still, as after Ctrl-Z.
+func TestResume_EndsAnUnconfirmedChange(t *testing.T) {
+	b := hosttest.New(t)
+	testutil.NoError(t, installYes(b, Options{}))
+	before, watcher := files(b), otherTerminal(b)
+	b.Out = cues{confirmPrompt: func() {
+		testutil.NoError(t, hosttest.ErrorOf(Resume(watcher)))
+		wantPhase(b, record.PhaseWaiting)
+		watcher.Now = func() time.Time { return b.Time().Add(time.Hour) }
+		testutil.NoError(t, hosttest.ErrorOf(Resume(watcher)))
+	}}
+	hosttest.WantError(t, installYes(b, Options{Search: hostdns.Last, Confirm: time.Minute}), "by another process")
+	sameFiles(t, files(b), before)
+}
+
+func TestResume_FromTheFixture(t *testing.T) {
+	const fixture = "../testdata/rollback/host-dns.json"
+	r, err := readFixture(t, fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+	b := hosttest.InstalledBy(t, "rollback")
+	r, err = Resume(b.Host)
+	testutil.NoError(t, err)
+	testutil.Equal(t, fmt.Sprintf("%s %s %v", r.Phase, r.Release, r.AddedDomains), "installed 0.6.0 [example.com]")
+	hosttest.Contains(t, b.Read(hostdns.ResolvConfPath), "search short.consul corp.example")
+}
+
+func TestReconcile_LeavesNothingForInstall(t *testing.T) {
+	for _, commit := range testrelease.All {
+		b := hosttest.InstalledBy(t, commit)
+		hosttest.Hosts["dhclient"](b)
+		testutil.NoError(t, Reconcile(t.Context(), b.Host))
+		r, _ := record.Load(b.Host)
+		testutil.Equal(t, Outdated(r), false)
+		testutil.NoError(t, installYes(b, Options{}))
+		hosttest.Contains(t, b.Said(), "nothing needs repair")
+	}
+}
+
+func TestReconcile_KeepsChoicesAndEdits(t *testing.T) {
+	for _, edited := range []bool{true, false} {
+		b := hosttest.New(t)
+		if edited { // otherwise Docker has come after berth
+			hosttest.OnBridge(b)
+		}
+		testutil.NoError(t, installYes(b, Options{Search: hostdns.Last, Alone: true}))
+		hosttest.OnBridge(b)
+		b.Write(hostdns.DaemonJSON, `{"dns": ["10.1.1.1"]}`)
+		want := files(b)
+		want[hostdns.DhclientHookFile] = dhclientHook
+		hosttest.Hosts["dhclient"](b)
+		testutil.NoError(t, Reconcile(t.Context(), b.Host))
+		sameFiles(t, files(b), want)
+		r, _ := record.Load(b.Host)
+		testutil.Equal(t, r.Wrote(hostdns.DaemonJSON), edited)
+	}
+}
+
+func TestReconcile_AFailureChangesNothing(t *testing.T) {
+	b := hosttest.New(t)
+	testutil.Equal(t, Reconcile(t.Context(), b.Host), hostdns.ErrNotInstalled)
+	testutil.NoError(t, installYes(b, Options{}))
+	hosttest.Hosts["dhclient"](b)
+	before := files(b)
+	b.DNS.Set(func(f *hosttest.FakeDNS) { delete(f.Names, "consul.short.consul") })
+	b.Programs.Reply["getent ahosts"] = func([]string) (string, error) { return "", os.ErrNotExist }
+	b.Settle = time.Millisecond
+	hosttest.WantError(t, Reconcile(t.Context(), b.Host), "the earlier installation stays")
+	sameFiles(t, files(b), before)
+
+	hosttest.UnderSystemd(b)
+	applyPlan(t, b, Options{})
+	delete(b.Programs.Reply, "systemctl show")
+	hosttest.WantError(t, Reconcile(t.Context(), b.Host), "no agent runs")
+	testutil.Equal(t, strings.Contains(fmt.Sprint(b.Programs.Ran), "systemctl stop"), false)
+}

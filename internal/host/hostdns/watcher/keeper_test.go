@@ -1,0 +1,84 @@
+package watcher
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hosttest"
+	"berth/internal/host/hostdns/install"
+	"berth/internal/host/hostdns/record"
+	"berth/internal/testkit/testutil"
+)
+
+const restartResolved = "systemctl restart systemd-resolved"
+
+func (w *watched) record() *record.Record {
+	r, err := record.Load(w.Host)
+	testutil.NoError(w.T, err)
+	return r
+}
+
+func TestKeeper_ItsOwnErrorsAreNoFight(t *testing.T) {
+	w := newWatched(t, plainHost, install.Options{})
+	blocked := fmt.Sprint(hostdns.CopyDir, "/.host-dns.json.berth-", os.Getpid()) // the record's temporary file
+	w.Write(blocked+"/x", "")
+	w.overwrite(lease)
+	for range 10 * maxRounds {
+		w.pass(poll)
+	}
+	testutil.Equal(t, w.Read(conf), lease)
+	testutil.Equal(t, strings.Contains(w.Said(), "another program"), false)
+	w.Remove(blocked)
+	w.pass(poll)
+	w.has("10.5.5.5", "new.example")
+}
+
+func TestKeeper_FinishesAChangeOfManager(t *testing.T) {
+	w := newWatched(t, plainHost, install.Options{})
+	hosttest.HostResolved(w.Bench)
+	w.Programs.Reply[restartResolved] = func([]string) (string, error) { return "", errors.New("busy") }
+	w.pass(poll)
+	delete(w.Programs.Reply, restartResolved)
+	w.Programs.Ran = nil
+	w.pass(time.Minute)
+	hosttest.Contains(t, fmt.Sprint(w.Programs.Ran), restartResolved)
+	testutil.Equal(t, w.record().Mode, hostdns.Resolved)
+}
+
+func TestKeeper_GivesALaterDHCPClientItsHook(t *testing.T) {
+	w := newWatched(t, plainHost, install.Options{})
+	hosttest.Hosts["dhclient"](w.Bench)
+	w.overwrite(lease)
+	hosttest.Contains(t, w.Read(hostdns.DhclientHookFile), "make_resolv_conf")
+	w.uninstall()
+	w.Gone(hostdns.DhclientHookFile)
+}
+
+func TestKeeper_Routes(t *testing.T) {
+	w := newWatched(t, hosttest.HostResolved, install.Options{})
+	w.Programs.Reply["resolvectl domain"] = func([]string) (string, error) { return "Global: ~corp\nLink 2 (eth0): ~lan\n", nil }
+	for _, step := range [][2]string{
+		{`{"Domains": ["example.com"]}`, "[example.com] 1"},
+		{`{"Domains": ["example.com"], "Hosts": ["shop.lan.", "a.corp."]}`, "[example.com lan] 1"},
+		{`{"Domains": ["example.com"], "Hosts": ["blog.lan."]}`, "[example.com lan] 0"},
+		{`{"Domains": [`, "[example.com lan] 0"},
+		{`{}`, "[lan] 1"},
+	} {
+		w.Programs.Ran = nil
+		w.Write(hostdns.StandbyRules, step[0])
+		w.pass(routePause)
+		w.pass(routePause)
+		testutil.Equal(t, fmt.Sprint(install.RoutedDomains(w.record()), strings.Count(fmt.Sprint(w.Programs.Ran), "systemctl")), step[1])
+		testutil.Equal(t, len(record.Differences(w.Host, w.record())), 0)
+	}
+	w.Programs.Ran = nil
+	w.pass(poll)
+	testutil.Equal(t, len(w.Programs.Ran), 0)
+	w.uninstall()
+	w.Gone(hostdns.ResolvedDropIn)
+}
