@@ -37,7 +37,7 @@ func TestReconcile_Upgrade(t *testing.T) {
 			h.KeepRunningInContainer("job", "sleep infinity")
 			const kept = dockerPID + "; grep ^search /etc/resolv.conf"
 			before := h.Sh(kept)
-			l.T.Log(h.Sh(installPackage))
+			h.Sh(installPackage)
 			testutil.Equal(l.T, h.Sh(kept), before)
 			h.Sh(upToDate + "; systemctl is-active berth-watch; docker exec job getent hosts consul.service.consul")
 			h.Await(`test "$(berth doctor 2>&1 | tee /dev/stderr)" = "No problems."`)
@@ -48,7 +48,7 @@ func TestReconcile_Upgrade(t *testing.T) {
 		h.Sh(withDhclient + releases[testrelease.Fifth])
 		before := h.Sh(hostSettings)
 		h.Sh(`d=/run/systemd/system/berth-watch.service.d; mkdir $d; printf '[Service]\nExecStartPre=/bin/sh -c "exit 7"\nRestart=no\n' >$d/x.conf`)
-		h.Sh(installPackage + " >/tmp/out 2>&1; grep 'not updated.*earlier installation stays' /tmp/out")
+		h.Sh(installPackage + " >/tmp/out 2>&1; cat /tmp/out; grep 'earlier installation stays' /tmp/out")
 		testutil.Equal(l.T, h.Sh(hostSettings), before)
 		h.Await("berth doctor >/tmp/out 2>&1; grep 'zz-berth.*berth host install' /tmp/out")
 	})

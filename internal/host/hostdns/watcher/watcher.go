@@ -47,6 +47,9 @@ func Run(ctx context.Context, h *hostdns.Host, program string, log *slog.Logger)
 		},
 		Settle: settle, Poll: poll,
 	}.Run(ctx)
+	if !h.Exists(hostdns.WatchUnit) { // the watcher has removed its own unit, and systemd has forgotten the directory
+		_ = os.Remove(h.Path(hostdns.WatchDir))
+	}
 }
 
 // keepAddress undoes what systemd-networkd does to addresses and routes that it has not made itself.
