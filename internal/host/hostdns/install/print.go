@@ -25,6 +25,7 @@ const (
         forward-addr: %[2]s@%[3]d
 `
 	macHeading = `# These commands make macOS ask berth at %[1]s for its domains. To undo that, remove the files.
+# Some versions ignore them for 127.0.0.1: see docs/macos.md#run-an-agent
 sudo mkdir -p %[4]s
 `
 	macFile = `printf 'nameserver %[2]s\nport %[3]d\n' | sudo tee %[4]s/NAME
