@@ -51,7 +51,7 @@ func (s *service) advise(v *view) Client {
 	default:
 		s.choosePort(v, &c)
 	}
-	c.Warnings = slices.Concat(c.Warnings, withheld, s.caveats(v))
+	c.Warnings = slices.Concat(c.Warnings, withheld, s.caveats(v), s.familyWarning(v))
 	return c
 }
 

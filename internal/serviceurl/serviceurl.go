@@ -29,6 +29,8 @@ type Input struct {
 	choice.Situation
 	// Interfaces are the addresses of the host, with the lengths of their subnets.
 	Interfaces []netip.Prefix
+	// Bridges are the subnets of the host's Docker networks; nil if they are not known.
+	Bridges []berth.Bridge
 
 	// Way is berth.Asker.Way for a client on this host that is in these Docker networks.
 	Way func(networks string, s *berth.ServiceInstance, portKnown bool) berth.Way

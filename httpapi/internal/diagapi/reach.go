@@ -46,7 +46,11 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		return in.Options(), nil // a hidden service looks like a missing one
 	}
 	in.Interfaces = sockets.Prefixes(net.InterfaceAddrs())
-	if h.cfg.Projects != nil && (c.Rights.Off || c.Rights.Allows(acl.Agent, acl.Read, in.Node)) {
+	readsAgent := c.Rights.Off || c.Rights.Allows(acl.Agent, acl.Read, in.Node)
+	if h.cfg.Bridges != nil && readsAgent {
+		in.Bridges = cmp.Or(h.cfg.Bridges(), new(berth.Bridges)).List
+	}
+	if h.cfg.Projects != nil && readsAgent {
 		in.Projects = h.cfg.Projects(strings.ToLower(c.Tail))
 	}
 	in.Name = h.inDomain(c.Tail + zone)

@@ -19,6 +19,8 @@ var tutorialBlock = regexp.MustCompile("(?s)```sh hosts\n(.*?)\n```\n(?:```outpu
 type Tutorial struct {
 	Token string // replaces `berthjoin_...` in commands
 	Dir   string // where commands run, on the hosts that have it; by default /root
+	// IPv6Prefix is set if host-n has that prefix and n as its address.
+	IPv6Prefix string
 
 	lab   *Lab
 	steps []*tutorialStep
@@ -97,6 +99,9 @@ func (p *Tutorial) Look(text string, h *Host) {
 func (p *Tutorial) compare(text string, h *Host, out string) error {
 	step := p.find(text)
 	out = strings.ReplaceAll(out, p.lab.Address(1), "10.0.0.") // host-n has the lab's address 10+n
+	if p.IPv6Prefix != "" {
+		out = regexp.MustCompile(`\[?`+p.IPv6Prefix+`(\d)\]?`).ReplaceAllString(out, "10.0.0.$1")
+	}
 	if step.output != "" && !testutil.MatchesPage(out, step.output) {
 		return fmt.Errorf("on %s, %s gives\n%s\nand the page shows\n%s", h.Name, step.script, out, step.output)
 	}

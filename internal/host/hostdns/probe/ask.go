@@ -57,9 +57,15 @@ func rcodeName(r dnsmessage.RCode) string {
 	return r.String()
 }
 
-// Ask sends one question of type A to a server and does not repeat it.
+// Ask queries a server for a name's IPv4 addresses, and for its IPv6 addresses if it has none. It repeats no query.
 func Ask(ctx context.Context, network string, server netip.AddrPort, name string) (Answer, error) {
-	return askType(ctx, network, server, name, dnsmessage.TypeA)
+	a, err := askType(ctx, network, server, name, dnsmessage.TypeA)
+	if err == nil && a.RCode == dnsmessage.RCodeSuccess && !a.Found() {
+		if six, err := askType(ctx, network, server, name, dnsmessage.TypeAAAA); err == nil && six.Found() {
+			return six, nil
+		}
+	}
+	return a, err
 }
 
 func askType(
@@ -139,8 +145,11 @@ func parseReply(packet []byte, id uint16) (a Answer, ok bool, err error) {
 	records, err := p.AllAnswers()
 	a.records = len(records)
 	for _, r := range records {
-		if address, ok := r.Body.(*dnsmessage.AResource); ok {
-			a.Addrs = append(a.Addrs, netip.AddrFrom4(address.A))
+		switch body := r.Body.(type) {
+		case *dnsmessage.AResource:
+			a.Addrs = append(a.Addrs, netip.AddrFrom4(body.A))
+		case *dnsmessage.AAAAResource:
+			a.Addrs = append(a.Addrs, netip.AddrFrom16(body.AAAA))
 		}
 	}
 	return a, err == nil, err

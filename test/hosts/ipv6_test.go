@@ -1,0 +1,54 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"fmt"
+	"testing"
+
+	"berth/internal/testkit/lab"
+)
+
+// onlyIPv6 replaces the address of a lab's host.
+const onlyIPv6 = `echo 0 | tee /proc/sys/net/ipv6/conf/*/disable_ipv6; ip -4 address flush dev eth0
+	ip address add %s/64 dev eth0 nodad; printf '127.0.0.1 localhost\n::1 localhost\n' >/etc/hosts; echo nameserver %s >/etc/resolv.conf`
+
+// TestIPv6Only follows the tutorial on hosts that have global IPv6 addresses, and IPv4 only on loopback and Docker's bridges.
+func TestIPv6Only(t *testing.T) {
+	const prefix, upstream = "2001:db8::", "2001:db8::53"
+	l := lab.New(t)
+	l.UseDebian13()
+	doc, ipv6 := l.ReadTutorial("docs/cluster.md#three-hosts"), l.ReadTutorial("docs/cluster.md#hosts-without-ipv4")
+	doc.Dir, doc.IPv6Prefix = "/root/shop", prefix
+	h1, h2, h3, router := l.NewHost(1), l.NewHost(2), l.NewHost(3), l.NewHost(4)
+	lab.Must(t, "sh", "-c", doc.Script("make deb")+" DIST="+l.Shared+" GZIP_LEVEL=0")
+	l.ShareCompose()
+	router.Await("docker info")
+	router.Sh(fmt.Sprintf(onlyIPv6, upstream, upstream))
+	router.KeepRunning("router", "/usr/sbin/dnsmasq -k --no-resolv --local=/#/ --host-record=example.com,2001:db8::80")
+	for i, h := range []*lab.Host{h1, h2, h3} {
+		h.Await("docker info")
+		h.Sh(fmt.Sprintf(onlyIPv6, fmt.Sprint(prefix, i+1), upstream))
+		h.Sh(lab.InstallCompose + "; cp /shared/berth_*.deb /shared/berth-webapp.tar .")
+		if h != h3 {
+			ipv6.Run("daemon.json", h)
+		}
+		doc.Run("apt-get install", h)
+	}
+	doc.Token = l.JoinToken(doc.RunOnTerminal("berth init -yes", h1))
+	doc.RunOnTerminal("berth init -join", h2)
+	doc.RunOnTerminal("berth init -join", h3)
+	doc.Run("compose.yaml", h2, h3)
+	doc.Run("compose up", h2, h3)
+	for _, block := range []string{"berth members", "berth instances", "berth status"} {
+		doc.Look(block, h1)
+	}
+	doc.Run("curl", h1, h3)
+	doc.Run("docker run", h1, h2)
+	doc.RunOnTerminal("berth explain", h1)
+	h1.Sh("getent hosts example.com")
+	l.RequireCalm(h1, h2, h3)
+
+	h3.Refuses(doc.Script("docker run"))
+	h3.Sh("berth explain web | tr -s ' \n' ' ' | grep 'no IPv6: bridge'")
+}
