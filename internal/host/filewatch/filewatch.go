@@ -25,11 +25,11 @@ type Watcher struct {
 // Run watches until ctx ends and calls Paths and Look on its goroutine. It watches the folders of the files, since a file may
 // be replaced by a rename. Without inotify it only polls.
 func (w Watcher) Run(ctx context.Context) {
-	events := make(<-chan fsnotify.Event)
+	events, failures := make(<-chan fsnotify.Event), make(<-chan error)
 	fs, err := fsnotify.NewWatcher()
 	if err == nil {
 		defer fs.Close()
-		events = fs.Events
+		events, failures = fs.Events, fs.Errors
 	}
 	watched := map[string]bool{}
 	poll := time.NewTicker(w.Poll)
@@ -46,6 +46,12 @@ func (w Watcher) Run(ctx context.Context) {
 		case _, ok := <-events:
 			if !ok {
 				events = nil
+			}
+			settle.Reset(w.Settle)
+			continue
+		case _, ok := <-failures: // fsnotify sends nothing more until its error is read, and events may be lost
+			if !ok {
+				failures = nil
 			}
 			settle.Reset(w.Settle)
 			continue
