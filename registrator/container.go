@@ -1,10 +1,12 @@
 package registrator
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
+	"berth/internal/host/platform"
 	"berth/registrator/labels"
 )
 
@@ -91,6 +93,14 @@ type engineInfo struct {
 	podman   bool
 	rootless bool
 	self     *labels.Networking // of the container in which this process runs; nil: none of this engine
+}
+
+// detachesNetwork reports whether the engine is Docker 29.5 or later on this machine. If that is rootless, it stays in
+// the host's network namespace by default.
+func (i engineInfo) detachesNetwork() bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(i.version, "%d.%d", &major, &minor) // an unknown version counts as old
+	return platform.Linux && !i.podman && (major > 29 || major == 29 && minor >= 5)
 }
 
 // dockerMajor is Docker's major version; 0 for Podman, or when it is not known.

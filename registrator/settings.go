@@ -55,7 +55,7 @@ func (s *state) logDropped(rec *record, dropped []string) {
 // host describes this host for the reader of labels, which does no I/O itself.
 func (s *state) host() labels.Host {
 	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
-		Docker: s.info.dockerMajor(), Podman: s.info.podman, Self: s.info.self,
+		Docker: s.info.dockerMajor(), Podman: s.info.podman, Detached: s.info.detachesNetwork(), Self: s.info.self,
 		Interface: interfaceAddrs, Bridges: bridgeAddrs, Has: hostsockets.IsHost}
 }
 

@@ -147,6 +147,18 @@ func TestRootlessHostMode(t *testing.T) {
 	})
 }
 
+func TestRootlessHostMode_IsRealFromDocker29_5(t *testing.T) {
+	for version, want := range map[string]bool{"28.5.2": false, "29.4.3": false, "dev": false, "29.5.0-rc.1": true, "29.10.1": true, "30.0.0": true} {
+		bubble(t, func(e *enginetest.Engine) { e.SetRootless(); e.SetVersion(version) }, nil, func(t *testing.T, h *harness) {
+			h.web("web", "1000", func(c *enginetest.Container) { c.NetworkMode = "host"; c.Exposed = []string{"80/tcp"} })
+			h.pass(10 * time.Millisecond)
+			if _, got := h.rec.get(sid("web")); got != want {
+				t.Errorf("Docker %s: registered is %v", version, got)
+			}
+		})
+	}
+}
+
 func TestImageByIDIsLookedUp(t *testing.T) {
 	const img = "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 	bubble(t, func(e *enginetest.Engine) { e.Tag(img, "shop/cart:2") }, nil, func(t *testing.T, h *harness) {

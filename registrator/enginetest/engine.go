@@ -80,6 +80,7 @@ type Engine struct {
 	api, min   string
 	podman     bool
 	rootless   bool
+	version    string
 	clock      time.Duration // offset from the real one
 	faults     Faults
 	hung       map[string]chan struct{} // inspects of these wait

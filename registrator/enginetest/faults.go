@@ -52,6 +52,9 @@ func (e *Engine) SetResponse(path, body string) {
 // SetRootless makes it a rootless engine.
 func (e *Engine) SetRootless() { e.set(func() { e.rootless = true }) }
 
+// SetVersion sets the release that the engine reports.
+func (e *Engine) SetVersion(version string) { e.set(func() { e.version = version }) }
+
 // SetClock sets the engine's clock off by d.
 func (e *Engine) SetClock(d time.Duration) { e.set(func() { e.clock = d }) }
 
@@ -70,7 +73,8 @@ func (e *Engine) set(f func()) {
 	f()
 }
 
-// FailInspect makes inspects of id ("" for all) answer with an HTTP status; 0 ends that.
+// FailInspect makes inspects of id ("" for all) answer with an HTTP status; 0 ends that. For other objects than
+// containers, id is the path.
 func (e *Engine) FailInspect(id string, status int) {
 	e.set(func() {
 		if status == 0 {

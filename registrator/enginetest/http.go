@@ -1,6 +1,7 @@
 package enginetest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -37,7 +38,12 @@ func (e *Engine) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		path = "/" + rest
 	}
+	e.mu.Lock()
+	status := e.failed[path]
+	e.mu.Unlock()
 	switch {
+	case status != 0:
+		fail(w, status, http.StatusText(status))
 	case path == "/info" || path == "/version":
 		e.who(w, path)
 	case path == "/containers/json":
@@ -112,6 +118,8 @@ func (e *Engine) ping(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write([]byte("OK"))
 }
 
+func (e *Engine) release() string { return cmp.Or(e.version, "20.10.24") }
+
 func (e *Engine) who(w http.ResponseWriter, path string) {
 	e.count(path[1:])
 	e.mu.Lock()
@@ -125,14 +133,14 @@ func (e *Engine) who(w http.ResponseWriter, path string) {
 		if e.podman {
 			name = "Podman Engine"
 		}
-		reply(w, map[string]any{"Version": "20.10.24", "ApiVersion": e.api, "Components": []any{map[string]any{"Name": name, "Version": "1"}}})
+		reply(w, map[string]any{"Version": e.release(), "ApiVersion": e.api, "Components": []any{map[string]any{"Name": name, "Version": "1"}}})
 		return
 	}
 	opts := []string{"name=seccomp,profile=default"}
 	if e.rootless {
 		opts = append(opts, "name=rootless")
 	}
-	reply(w, map[string]any{"ID": e.id, "ServerVersion": "20.10.24", "SystemTime": e.now().Format(time.RFC3339Nano), "SecurityOptions": opts})
+	reply(w, map[string]any{"ID": e.id, "ServerVersion": e.release(), "SystemTime": e.now().Format(time.RFC3339Nano), "SecurityOptions": opts})
 }
 
 func (e *Engine) image(w http.ResponseWriter, id string) {

@@ -87,6 +87,7 @@ type Host struct {
 	Docker     int        // major version of the engine; 0: not known, or not Docker
 	Rootless   bool       // the engine is not root: its networks are in a network namespace of its own
 	Podman     bool       // also when it is rootless, its host networking is the host's
+	Detached   bool       // the same holds for this version of Docker, by default
 	IPv4, IPv6 netip.Addr // of published instances; invalid: none
 
 	// Self is the networking of the engine's container in which berth runs; nil: it runs in none.

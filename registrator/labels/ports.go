@@ -32,7 +32,7 @@ func (l *locator) candidates() []Port {
 	set := map[Port]bool{}
 	switch l.net.kind() {
 	case "host":
-		if l.host.Rootless && !l.host.Podman {
+		if l.host.Rootless && !l.host.realHostNetwork() {
 			l.noPorts = "host networking of a rootless engine is not the host's network"
 			return nil
 		}

@@ -154,6 +154,15 @@ func TestRootless(t *testing.T) {
 		"agent in another one":   {container: internalMode + other, self: self, want: "rootless"},
 		"agent in the namespace": {container: internalMode + inApp, self: "net host", want: "172.18.0.2:80"},
 	})
+	detached := func(h *Host) { h.Rootless, h.Detached = true, true }
+	runReach(t, detached, map[string]reachCase{
+		"real host network":           {container: "net host\nexpose 80", want: "192.0.2.1:80"},
+		"agent outside the namespace": {container: internalMode + inApp, self: "net host", want: "rootless"},
+	})
+	turnedOff := func(h *Host) { detached(h); h.Has = func(ip netip.Addr) bool { return ip == slirpAddress } }
+	runReach(t, turnedOff, map[string]reachCase{
+		"agent still in the namespace": {container: internalMode + inApp, self: "net host", want: "172.18.0.2:80"},
+	})
 	slirp := func(h *Host) { h.Rootless, h.Podman, h.IPv4, h.IPv6 = true, true, slirpAddress, netip.Addr{} }
 	runReach(t, slirp, map[string]reachCase{
 		"slirp4netns's address":    {container: "publish 1000>80", self: "net slirp4netns", want: "host-unknown"},

@@ -71,10 +71,15 @@ func (l *locator) sharedNetworks() []Network {
 	return slices.DeleteFunc(slices.Clone(l.net.Networks), func(n Network) bool { return !l.host.inNetwork(n) })
 }
 
-// outsideRootless reports whether berth is outside the network namespace of a rootless engine. With rootless Docker,
-// host networking is that namespace; with Podman it is the host's.
+// realHostNetwork reports whether host networking of a rootless engine is the host's, and not the engine's namespace.
+// Docker's default can be turned off, which berth sees if it runs in that namespace.
+func (h *Host) realHostNetwork() bool {
+	return h.Podman || h.Detached && (h.Has == nil || !h.Has(slirpAddress))
+}
+
+// outsideRootless reports whether berth is outside the network namespace of a rootless engine.
 func (h *Host) outsideRootless() bool {
-	return h.Rootless && !(h.Self != nil && h.Self.kind() == "host" && !h.Podman)
+	return h.Rootless && !(h.Self != nil && h.Self.kind() == "host" && !h.realHostNetwork())
 }
 
 // ownNetworks are the networks whose addresses may be registered.
