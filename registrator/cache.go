@@ -4,7 +4,7 @@ import "sync"
 
 const maxCached = 256
 
-// cache holds by ID what never changes in the life of a network or an image.
+// cache holds by ID what is known about a network or an image.
 type cache[T any] struct {
 	mu   sync.Mutex // guards byID
 	byID map[string]T

@@ -24,6 +24,7 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
+	"github.com/docker/docker/errdefs"
 
 	agentclient "berth/internal/client"
 	"berth/internal/host/platform"
@@ -48,6 +49,7 @@ type engine struct {
 
 	routings  cache[labels.Routing]
 	images    cache[*imageSettings]
+	failing   cache[time.Time] // when an object's server errors began; zero: it has none
 	libpodURL string
 }
 
@@ -256,10 +258,31 @@ func isGone(err error) bool {
 	return client.IsErrNotFound(err) && strings.Contains(text, "no such container") || strings.HasSuffix(text, "no such container")
 }
 
-// unanswered reports whether a request for optional details got no response. Then the inspect
-// fails and is repeated. An error response leaves the details out: socket proxies deny them.
+// unanswered reports whether a request got no response.
 func unanswered(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || client.IsErrConnectionFailed(err))
+}
+
+// serverErrorWait is how long an engine's errors about an image or a network may delay a registration.
+const serverErrorWait = 10 * time.Second
+
+// transient reports whether a request for the optional details of an object is worth repeating, with the whole inspect.
+// Other errors leave the details out: socket proxies deny them, and a corrupt image fails for good.
+func (e *engine) transient(ctx context.Context, id string, err error) bool {
+	if unanswered(ctx, err) {
+		return true
+	}
+	// The library has no class for 502 and 504, so this names the errors that are final.
+	if err == nil || errdefs.IsNotFound(err) || errdefs.IsForbidden(err) || errdefs.IsUnauthorized(err) {
+		e.failing.put(id, time.Time{})
+		return false
+	}
+	since, _ := e.failing.get(id)
+	if since.IsZero() {
+		since = time.Now()
+		e.failing.put(id, since)
+	}
+	return time.Since(since) < serverErrorWait
 }
 
 // inspect returns the container, or errGone. ref is an ID or a name.
@@ -280,7 +303,11 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
 	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
 	if labels.IsImageID(c.Image) && in.Image != "" {
-		if img, ierr := e.cli.ImageInspect(ctx, in.Image); ierr == nil && len(img.RepoTags) > 0 {
+		img, err := e.cli.ImageInspect(ctx, in.Image)
+		if e.transient(ctx, in.Image, err) {
+			return nil, err
+		}
+		if len(img.RepoTags) > 0 {
 			c.RepoTag = img.RepoTags[0]
 		}
 	}

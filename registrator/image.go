@@ -23,7 +23,7 @@ func (e *engine) image(ctx context.Context, id string) (*imageSettings, error) {
 		return image, nil
 	}
 	in, err := e.cli.ImageInspect(ctx, id)
-	if unanswered(ctx, err) {
+	if e.transient(ctx, id, err) {
 		return nil, err
 	}
 	if err != nil || in.Config == nil {

@@ -28,6 +28,23 @@ func TestImage_ItsOwnServiceNameRegistersNothing(t *testing.T) {
 	})
 }
 
+func TestImage_AServerErrorHidesItOnlyIfItLasts(t *testing.T) {
+	for _, status := range []int{500, 502, 503, 504} {
+		bubble(t, nil, newInstallation, func(t *testing.T, h *harness) {
+			for image, status := range map[string]int{"passing": status, "lasting": status, "denied": 403} {
+				h.eng.SetResponse("/images/"+image+"/json", `{"Config": {"Env": ["SERVICE_NAME=auth"]}}`)
+				h.eng.FailInspect("/images/"+image+"/json", status)
+				h.web(image, "1000", func(c *enginetest.Container) { c.Labels, c.ImageID, c.Env = nil, image, []string{"SERVICE_NAME=auth"} })
+			}
+			h.pass(2 * time.Second)
+			h.want("during the errors", sid("denied"))
+			h.eng.FailInspect("/images/passing/json", 0)
+			h.pass(20 * time.Second)
+			h.want("later", sid("denied"), sid("lasting"))
+		})
+	}
+}
+
 func TestRestart_TakesSecretsOutOfStoredInstances(t *testing.T) {
 	const cookie = "Zk3vQ9xT2mLw8RbN5cYh"
 	dir := t.TempDir()

@@ -23,7 +23,7 @@ func (e *engine) addRouting(ctx context.Context, c *inspected) error {
 			continue
 		}
 		in, err := e.cli.NetworkInspect(ctx, n.ID, network.InspectOptions{})
-		if unanswered(ctx, err) {
+		if e.transient(ctx, n.ID, err) {
 			return err
 		}
 		if err != nil {

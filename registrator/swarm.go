@@ -45,7 +45,7 @@ func (e *engine) addGatewayBridge(ctx context.Context, c *inspected) error {
 		return nil
 	}
 	bridge, err := e.cli.NetworkInspect(ctx, gatewayBridge, network.InspectOptions{})
-	if unanswered(ctx, err) {
+	if e.transient(ctx, gatewayBridge, err) {
 		return err
 	}
 	for _, text := range []string{bridge.Containers[c.ID].IPv4Address, bridge.Containers[c.ID].IPv6Address} {
@@ -89,7 +89,7 @@ func (e *engine) addIngress(ctx context.Context, c *inspected) error {
 		return nil
 	}
 	mesh, err := e.cli.NetworkInspect(ctx, c.Networks[i].ID, network.InspectOptions{Verbose: true})
-	if unanswered(ctx, err) {
+	if e.transient(ctx, c.Networks[i].ID, err) {
 		return err
 	}
 	for _, text := range mesh.Services[c.Labels[swarmServiceName]].Ports {
