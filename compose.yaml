@@ -13,7 +13,7 @@
 #
 # One service builds each image: parallel builds of one tag fail with the containerd image store.
 
-x-settings: &settings ./compose/two-datacenters:/demo:ro
+x-settings: &settings ./compose/two-datacenters:/demo:ro,z
 # The file, for Docker Desktop. With live-restore, restart the demo after dockerd (docs/install.md#dockers-socket).
 x-socket: &socket /var/run/docker.sock:/var/run/docker.sock
 
@@ -31,6 +31,7 @@ x-agent: &agent
 x-client: &client
   <<: *agent
   user: "0:0" # the group of Docker's socket differs from host to host
+  security_opt: [label=disable] # SELinux would deny Docker's socket
 
 x-app: &app
   <<: *quiet

@@ -14,6 +14,7 @@ services:
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
     ports: ["127.0.0.1:21503:8500", "127.0.0.1:21900:8600/udp", "127.0.0.1:21900:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.4.53}}
@@ -38,7 +39,7 @@ services:
   caddy:
     image: ${CADDY_IMAGE:-caddy:2}
     restart: unless-stopped
-    volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro"]
+    volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro,z"]
     ports: ["127.0.0.1:21380:80"]
     networks: [stack]
     depends_on: [berth]

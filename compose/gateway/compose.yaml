@@ -12,7 +12,7 @@ services:
   caddy:
     image: caddy:2
     restart: always
-    volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro"]
+    volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro,z"]
     ports: ["${PRIVATE_IP:?}:80:80"]
     environment:
       GATEWAY_DOMAIN: ${GATEWAY_DOMAIN:-apps.internal}

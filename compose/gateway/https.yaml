@@ -7,6 +7,7 @@
 services:
   caddy:
     command: [sh, /etc/caddy/https.sh]
+    security_opt: [label=disable] # for SELinux; relabelling the certificates could lock out their other readers
     volumes:
       - ./https.sh:/etc/caddy/https.sh:ro
       - ${GATEWAY_CERTS:?set it in .env to the directory of the wildcard certificate}:/certs:ro

@@ -14,6 +14,7 @@ services:
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
     ports: ["127.0.0.1:21500:8500", "127.0.0.1:21600:8600/udp", "127.0.0.1:21600:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.1.53}}
@@ -39,7 +40,7 @@ services:
   haproxy:
     image: ${HAPROXY_IMAGE:-haproxy:2.8}
     restart: unless-stopped
-    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z"]
     ports: ["127.0.0.1:21080:8080", "127.0.0.1:21081:8404"]
     networks: [stack]
     depends_on: [berth]

@@ -13,7 +13,7 @@ x-database: &database
   image: ${MARIADB_IMAGE:-mariadb:10.11}
   user: mysql
   entrypoint: [sh, /demo/start.sh]
-  volumes: ["./mariadb:/demo:ro"]
+  volumes: ["./mariadb:/demo:ro,z"]
   networks: [stack]
 
 x-check: &check
@@ -30,6 +30,7 @@ services:
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
     ports: ["127.0.0.1:21502:8500", "127.0.0.1:21800:8600/udp", "127.0.0.1:21800:8600/tcp"]
     networks: [stack]
@@ -59,7 +60,7 @@ services:
       FAILOVER_DEFAULTS: /demo/failover.cnf
       REPLICATION_USER: repl
       REPLICATION_PASSWORD: repl
-    volumes: ["./mariadb:/demo:ro", "./hooks:/hooks:ro"]
+    volumes: ["./mariadb:/demo:ro,z", "./hooks:/hooks:ro,z"]
     restart: unless-stopped
     networks: [stack]
     deploy: {replicas: 2}

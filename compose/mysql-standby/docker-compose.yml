@@ -5,7 +5,7 @@ x-database: &database
   image: ${MARIADB_IMAGE:-mariadb:10.11}
   user: mysql
   entrypoint: [sh, /demo/start.sh]
-  volumes: ["../mysql-failover/mariadb:/demo:ro"]
+  volumes: ["../mysql-failover/mariadb:/demo:ro,z"]
 
 x-labels: &labels
   SERVICE_3306_NAME: mysql
@@ -23,6 +23,7 @@ services:
       BERTH_REGISTRATOR_CONSTRAINT: label(berth.stack)=mysql-standby # only this stack; you do not need this line
       BERTH_REGISTRATOR_ADDRESS_MODE: internal
     user: "0:0" # the group of Docker's socket differs from host to host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["/var/run:/var/run:ro"]
     networks: {default: {ipv4_address: 10.21.6.53}}
 

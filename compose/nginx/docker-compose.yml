@@ -14,6 +14,7 @@ services:
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
     ports: ["127.0.0.1:21501:8500", "127.0.0.1:21700:8600/udp", "127.0.0.1:21700:8600/tcp"]
     networks: {stack: {ipv4_address: 10.21.2.53}}
@@ -38,7 +39,7 @@ services:
   nginx:
     image: ${NGINX_IMAGE:-nginx:1.27}
     restart: unless-stopped
-    volumes: ["./default.conf:/etc/nginx/conf.d/default.conf:ro"]
+    volumes: ["./default.conf:/etc/nginx/conf.d/default.conf:ro,z"]
     ports: ["127.0.0.1:21180:80"]
     networks: [stack]
     depends_on: [berth]

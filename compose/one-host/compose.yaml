@@ -16,6 +16,7 @@ services:
       BERTH_DNS_CONFIG_HOLD_LAST_HEALTHY: 1m
     network_mode: host
     user: "0:0" # may read Docker's socket on every host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     restart: unless-stopped
     volumes:
       - /var/run:/var/run:ro # the directory, because a restarted dockerd creates a new docker.sock

@@ -14,6 +14,7 @@ services:
     command: sidecar
     network_mode: host
     user: "0:0" # may read Docker's socket on every host
+    security_opt: [label=disable] # SELinux would deny Docker's socket
     restart: unless-stopped
     environment: [BERTH_JOIN_TOKEN, BERTH_SERVER] # if they are set, they take the place of `berth init -join`
     volumes:

@@ -13,6 +13,7 @@ x-berth: &berth
   command: agent -config-file /etc/berth/berth.yaml
   restart: unless-stopped
   user: "0:0" # the group of Docker's socket differs from host to host
+  security_opt: [label=disable] # SELinux would deny Docker's socket
   volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
 
 x-web: &web
@@ -59,7 +60,7 @@ services:
   traefik:
     image: ${TRAEFIK_IMAGE:-traefik:v3.6}
     restart: unless-stopped
-    volumes: ["./traefik.yml:/etc/traefik/traefik.yml:ro"]
+    volumes: ["./traefik.yml:/etc/traefik/traefik.yml:ro,z"]
     ports: ["127.0.0.1:21480:80", "127.0.0.1:21481:8080"]
     labels: {SERVICE_80_NAME: traefik, SERVICE_8080_IGNORE: "true", berth.host: one}
     networks: [stack]

@@ -7,7 +7,7 @@ services:
   haproxy:
     image: haproxy:2.8
     restart: always
-    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z"]
     ports: ["${PRIVATE_IP:?}:8000:8000"]
     labels:
       SERVICE_8000_NAME: haproxy

@@ -7,7 +7,7 @@ services:
   nginx:
     image: nginx:1.30 # SRV records need 1.27.3 or later
     restart: always
-    volumes: ["./default.conf:/etc/nginx/conf.d/default.conf:ro"]
+    volumes: ["./default.conf:/etc/nginx/conf.d/default.conf:ro,z"]
     ports: ["${PRIVATE_IP:?}:8001:80"]
     labels:
       SERVICE_80_NAME: nginx
