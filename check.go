@@ -16,7 +16,7 @@ type CheckDefinition struct {
 	Name      string `key:"name" doc:"name of the check" json:",omitempty"`
 	Notes     string `key:"notes" doc:"free text" json:",omitempty"`
 	ServiceID string `key:"service_id" doc:"service that the check belongs to" json:",omitempty"`
-	Token     string `key:"token" secret:"yes" doc:"ACL token for the registration" json:",omitempty"`
+	Token     string `key:"token" secret:"yes" doc:"ignored: definitions in files need no token" json:",omitempty"`
 	Status    string `key:"status" doc:"initial status; empty is critical" json:",omitempty"`
 	Output    string `json:",omitempty"`
 

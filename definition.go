@@ -19,7 +19,7 @@ type ServiceDefinition struct {
 	SocketPath        string                    `key:"socket_path" doc:"unix socket instead of address and port" json:",omitempty"`
 	Weights           *Weights                  `key:"weights" doc:"SRV weights: passing and warning" json:",omitempty"`
 	EnableTagOverride bool                      `key:"enable_tag_override" doc:"others may change the tags in the catalog" json:",omitempty"`
-	Token             string                    `key:"token" secret:"yes" doc:"ACL token for the registration" json:",omitempty"`
+	Token             string                    `key:"token" secret:"yes" doc:"ignored: definitions in files need no token" json:",omitempty"`
 	Check             *CheckDefinition          `key:"check" doc:"one check of the instance" json:",omitempty"`
 	Checks            []*CheckDefinition        `key:"checks" doc:"checks of the instance" json:",omitempty"`
 

@@ -17,6 +17,14 @@ func (l *loader) definitions() {
 	d := &l.Definitions
 	d.Services = lastOfEach(d.Services, func(s berth.ServiceDefinition) string { return s.ID })
 	d.Checks = lastOfEach(d.Checks, func(c berth.CheckDefinition) string { return cmp.Or(c.ID, c.Name) })
+	if hasToken(d.Services, d.Checks) {
+		l.warn("the token of services and checks is ignored: those of configuration files are registered whatever it allows")
+	}
+}
+
+func hasToken(services []berth.ServiceDefinition, checks []berth.CheckDefinition) bool {
+	return slices.ContainsFunc(services, func(s berth.ServiceDefinition) bool { return s.Token != "" }) ||
+		slices.ContainsFunc(checks, func(c berth.CheckDefinition) bool { return c.Token != "" })
 }
 
 // lastOfEach drops the definitions that a later one with the same ID replaces, as in Consul.

@@ -115,7 +115,7 @@ func translated() map[string]directive {
 const harmless = `
 	user group pid-file keep-in-foreground no-daemon log-facility log-async log-debug
 	bind-interfaces bind-dynamic no-poll clear-on-reload dns-loop-detect fast-dns-retry
-	cache-rr neg-ttl edns-packet-max port-limit no-ident strip-mac strip-subnet
+	cache-rr port-limit no-ident strip-mac strip-subnet
 	no-dhcp-interface no-dhcpv4-interface no-dhcpv6-interface
 	log-dhcp quiet-dhcp quiet-dhcp6 quiet-ra quiet-tftp
 	trust-anchor dnssec-check-unsigned dnssec-debug dnssec-no-timecheck dnssec-timestamp
@@ -131,6 +131,8 @@ var ignored = map[string]string{
 	"localise-queries":              "clients get all addresses of a name, and prefer their own network",
 	"no-round-robin":                "the order of addresses changes from response to response",
 	"ignore-address":                "berth takes the first valid response; bogus-nxdomain removes an address",
+	"neg-ttl":                       "negative responses without a SOA are not cached",
+	"edns-packet-max":               "berth always advertises 1232 bytes",
 	"dumpfile":                      "use tcpdump, or log-queries",
 	"test help version":             "it belongs on dnsmasq's command line",
 	"do-0x20-encode no-0x20-encode": "names are forwarded in the client's letter case",

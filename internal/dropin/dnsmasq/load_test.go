@@ -122,12 +122,12 @@ func TestLoad_Problems(t *testing.T) {
 
 func TestLoad_WarnsOncePerDirective(t *testing.T) {
 	c := mustParse(t, "user=nobody\nno-dhcp-interface=eth0\nipset=/a/s\nipset=/b/s\ndnssec\n"+
-		"trust-anchor=.,1,8,2,00\naddress=/a b/\nserver=10.0.0.1@eth0\n")
+		"trust-anchor=.,1,8,2,00\naddress=/a b/\nserver=10.0.0.1@eth0\nneg-ttl=60\nedns-packet-max=512\n")
 	var got []string
 	for _, w := range c.Warnings {
 		got = append(got, strings.Join(strings.Fields(w)[:2], " "))
 	}
-	testutil.Equal(t, strings.Join(got, "|"), `f:3: ipset|f:5: dnssec|f:7: "a|f:8: @eth0`)
+	testutil.Equal(t, strings.Join(got, "|"), `f:3: ipset|f:5: dnssec|f:7: "a|f:8: @eth0|f:9: neg-ttl|f:10: edns-packet-max`)
 	_, problems := parseText(testAgent, strings.Repeat("x\n", 1000))
 	testutil.Equal(t, len(problems), maxMessages+1)
 }
