@@ -97,7 +97,7 @@ func (d *daemon) openDNS() (err error) {
 	dns := dnsConfig(d.cfg, d.part("dns"))
 	d.view = dnsview.New(dnsview.Config{
 		Logger: d.part("dns"), Node: d.cfg.Node.Name, Datacenter: d.cfg.Node.Datacenter, Policy: d.cfg.ACL.DNS,
-		Store: d.store, Tokens: d.tokens,
+		Store: d.store, Tokens: d.tokens, TranslateWAN: d.cfg.HTTP.TranslateWANAddrs,
 		AsAgent: d.api.OwnHandler(), AsUser: d.api.InternalHandler(),
 	})
 	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks

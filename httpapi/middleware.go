@@ -77,8 +77,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, local bool) {
 		defer s.measure(found, r.Method, time.Now())
 	}
 	c.Tail = tail
-	for _, common := range s.common {
-		h[common.name] = common.value
+	h["Vary"] = s.vary
+	if s.cfg.TranslateWANAddrs && c.RequestHeader(web.HeaderVia) == "" { // only the queried agent's setting counts
+		h.Set("X-Consul-Translate-Addresses", "true")
+		r.Header.Set(web.HeaderTranslate, s.cfg.Self.Datacenter)
 	}
 	h["X-Consul-Default-Acl-Policy"] = valueAllow
 	if s.cfg.Store.ACLMode() == berth.ACLDeny || s.cfg.DefaultPolicy == "deny" {
@@ -248,19 +250,10 @@ func (c *request) waits() bool {
 	return c.row.endless || index != "" && index != "0" || c.Form.Get("hash") != ""
 }
 
-type header struct {
-	name  string
-	value []string
-}
-
-// commonHeaders are the headers of every endpoint's answers.
-func commonHeaders(c *Config) []header {
-	vary := header{"Vary", []string{"Accept-Encoding"}}
+// varyHeader is the value of Vary in every endpoint's responses.
+func varyHeader(c *Config) []string {
 	if len(c.AllowedOrigins) > 0 {
-		vary.value = []string{"Accept-Encoding, Origin"}
+		return []string{"Accept-Encoding, Origin"}
 	}
-	if c.TranslateWANAddrs {
-		return []header{vary, {"X-Consul-Translate-Addresses", []string{"true"}}}
-	}
-	return []header{vary}
+	return []string{"Accept-Encoding"}
 }

@@ -94,7 +94,7 @@ The agent forwards such a read instead:
 - while its replica is behind, and from a restore until the next change of the catalog;
 - during an ACL dry run, or with ` + "`limits.rpc_rate`" + ` or ` + "`limits.request_limits.read_rate`" + `, which count each read;
 - if its version differs from the leader's, or one of ` + "`default_query_time`" + `, ` + "`max_query_time`" + `, ` + "`discovery_max_stale`" + `,
-  ` + "`http_config.use_cache`" + `, ` + "`translate_wan_addrs`" + `, ` + "`disable_http_unprintable_char_filter`" + `, ` + "`primary_datacenter`" + ` and ` + "`-dev`" + `.
+  ` + "`http_config.use_cache`" + `, ` + "`disable_http_unprintable_char_filter`" + `, ` + "`primary_datacenter`" + ` and ` + "`-dev`" + `.
 
 ## Blocking queries
 

@@ -92,7 +92,7 @@ type Config struct {
 	AllowedOrigins    []string          `key:"http_config.allowed_origins" doc:"browser origins that may use the API: scheme://host[:port], without a default port"`
 	ResponseHeaders   map[string]string `key:"http_config.response_headers" doc:"headers added to every response"`
 	NoCache           bool              `key:"!http_config.use_cache" doc:"serve ?cached from the replica"`
-	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"only sets X-Consul-Translate-Addresses; addresses are returned as registered"`
+	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"return other datacenters' WAN addresses in DNS and the API (docs/cluster.md#sites-behind-nat)"`
 	KeyListPolicy     bool              `key:"acl.enable_key_list_policy" doc:"listing keys needs the list permission"`
 	AllowUnprintable  bool              `key:"disable_http_unprintable_char_filter" doc:"accept unprintable characters in URL paths"`
 
@@ -199,7 +199,7 @@ type Server struct {
 	handlers    *handlers
 	nameLookups map[string]func(*web.Call) (bool, error) // by the path of an endpoint
 	headers     http.Header                              // for every answer
-	common      []header                                 // for the answers of endpoints
+	vary        []string                                 // for the answers of endpoints
 	hosts       hostNames
 	pages       http.CrossOriginProtection
 	origins     map[string]bool // of Config.AllowedOrigins
@@ -234,7 +234,7 @@ func New(cfg Config) (*Server, error) {
 		cfg.TLS = cfg.TLS.Clone()
 		cfg.TLS.NextProtos = []string{"h2", "http/1.1"}
 	}
-	s := &Server{cfg: cfg, log: cfg.Logger, headers: make(http.Header), common: commonHeaders(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
+	s := &Server{cfg: cfg, log: cfg.Logger, headers: make(http.Header), vary: varyHeader(&cfg), hosts: newHostNames(cfg.AllowedHosts)}
 	s.created, s.handlers = time.Now(), s.newHandlers()
 	s.table, s.nameLookups = newTable(s.handlers.endpoints()), s.handlers.nameLookups()
 	s.shared, s.limiter = s.newShared(), s.newLimiter(sockets.OpenFileLimit())

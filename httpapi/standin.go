@@ -18,7 +18,7 @@ func newReadIndex(c *Config) *readindex.Client {
 		return nil
 	}
 	return c.ReadIndex(fmt.Sprintln(version.Number(), version.Commit(), c.Self.PrimaryDatacenter, c.Dev, c.NoCache,
-		c.TranslateWANAddrs, c.AllowUnprintable, c.DefaultPolicy, c.DefaultQueryTime, c.MaxQueryTime, c.DiscoveryMaxStale))
+		c.AllowUnprintable, c.DefaultPolicy, c.DefaultQueryTime, c.MaxQueryTime, c.DiscoveryMaxStale))
 }
 
 // mayStandIn reports whether a request is for the leader, and the replica has all that it needs.

@@ -149,7 +149,7 @@ func TestStandIn(t *testing.T) {
 }
 
 func TestStandIn_LeavesTheLeadersOptionsInForce(t *testing.T) {
-	g := newGuarded(t, berth.ACLAllow, func(c *httpapi.Config) { c.TranslateWANAddrs = c.Self.Server })
+	g := newGuarded(t, berth.ACLAllow, func(c *httpapi.Config) { c.AllowUnprintable = c.Self.Server })
 	for range 20 {
 		testutil.Equal(t, g.whole("n1", "", webHealth), g.whole("n0", "", webHealth))
 	}

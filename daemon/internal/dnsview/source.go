@@ -23,6 +23,7 @@ type Config struct {
 	Logger           *slog.Logger
 	Node, Datacenter string
 	Policy           string // acl.dns
+	TranslateWAN     bool   // translate_wan_addrs
 
 	Store  *store.Store
 	Tokens *agenttoken.Tokens
@@ -49,7 +50,7 @@ func New(cfg Config) *Source {
 	access.policy.Store(&cfg.Policy)
 	return &Source{live, access, &remote{
 		agent: client.InProcess(cfg.AsAgent), user: client.InProcess(cfg.AsUser),
-		now: &access.now, store: cfg.Store, node: cfg.Node, datacenter: cfg.Datacenter,
+		now: &access.now, store: cfg.Store, node: cfg.Node, datacenter: cfg.Datacenter, translate: cfg.TranslateWAN,
 	}, make(chan struct{}, 1)}
 }
 

@@ -179,7 +179,23 @@ func (h *Handlers) Nodes(c *web.Call) (any, error) {
 		return nil, err
 	}
 	nodes = web.Visible(c, nodes, func(n *berth.Node) bool { return c.Reads(acl.Node, n.Name) })
-	return filter.Apply(web.Convert(nodes, model.NewNode))
+	return selectRows(nodes, model.NewNode, filter, c.Addresses(h.cfg.Datacenter).Node)
+}
+
+// selectRows converts the rows that match. As in Consul, the filter sees addresses before their translation.
+func selectRows[R, T any](rows []*R, convert func(*R) *T, filter *web.Filter[T], translate func(*R) *R) ([]*T, error) {
+	out := make([]*T, 0, len(rows))
+	for _, row := range rows {
+		if filter != nil {
+			if ok, err := filter.Match(convert(row)); err != nil {
+				return nil, err
+			} else if !ok {
+				continue
+			}
+		}
+		out = append(out, convert(translate(row)))
+	}
+	return out, nil
 }
 
 // Services answers GET /v1/catalog/services. With a filter, it lists only services that have a
@@ -279,7 +295,7 @@ func (h *Handlers) Service(c *web.Call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return filter.Apply(web.Convert(entries, model.NewCatalogInstance))
+	return selectRows(entries, model.NewCatalogInstance, filter, c.Addresses(h.cfg.Datacenter).Entry)
 }
 
 // nodeServices reads the node that the path names, with the instances that match the filter; nil when
@@ -298,8 +314,10 @@ func (h *Handlers) nodeServices(c *web.Call) (*apitypes.Node, []*apitypes.NodeSe
 		return nil, nil, nil
 	}
 	services := web.Visible(c, found.Services, func(s *berth.ServiceInstance) bool { return c.Reads(acl.Service, s.Name) })
-	instances, err := filter.Apply(web.Convert(services, model.NewNodeService))
-	return model.NewNode(found.Node), instances, err
+	view := c.Addresses(h.cfg.Datacenter)
+	translate := func(s *berth.ServiceInstance) *berth.ServiceInstance { return view.Instance(found.Node, s) }
+	instances, err := selectRows(services, model.NewNodeService, filter, translate)
+	return model.NewNode(view.Node(found.Node)), instances, err
 }
 
 // Node answers GET /v1/catalog/node/<node>.

@@ -7,6 +7,7 @@ import (
 	"berth/httpapi/internal/model"
 	"berth/httpapi/internal/web"
 	"berth/internal/apitypes"
+	"berth/internal/wanaddr"
 )
 
 // HealthService answers GET /v1/health/service/<name>.
@@ -25,6 +26,10 @@ func (h *Handlers) HealthService(c *web.Call) (any, error) {
 	}
 	if c.Form.Get("peer") != "" {
 		return model.HealthList{}, nil // and the cached response stays
+	}
+	if view := c.Addresses(h.cfg.Datacenter); view != wanaddr.Registered {
+		selected, err := selectHealth(entries, passing, filter)
+		return model.HealthList(web.Convert(selected, view.Entry)), err
 	}
 	// Only entries that were neither selected nor ordered for this request can have a cached answer.
 	if filter == nil && !c.Partial && !c.Form.Has("tag") && c.Opts.Near == "" && c.Opts.NodeMeta == nil && !c.Pretty() {

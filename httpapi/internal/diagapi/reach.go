@@ -17,6 +17,7 @@ import (
 	"berth/internal/choice"
 	"berth/internal/host/sockets"
 	"berth/internal/serviceurl"
+	"berth/internal/wanaddr"
 )
 
 // AgentReach answers GET /v1/agent/reach/<service> with how this host and its containers can call the service. Like
@@ -88,6 +89,9 @@ func (h *Handlers) remoteEntries(c *web.Call, dc, service string) (entries []*be
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("instances in datacenter %s: %w", dc, err)
+	}
+	if c.Addresses(dc) != wanaddr.Registered {
+		entries = web.Convert(entries, wanaddr.DNS.Entry)
 	}
 	return entries, w.Header().Get("X-Consul-Results-Filtered-By-ACLs") == "true", nil
 }

@@ -351,6 +351,7 @@ func (h *Handlers) queryExecute(c *web.Call, name string) (any, error) {
 			return nil, err
 		}
 	}
+	nodes = web.Convert(nodes, c.Addresses(result.Datacenter).Entry)
 	meta.Index = max(meta.Index, 1)
 	return web.InPieces{Value: struct {
 		Service    string

@@ -3,10 +3,12 @@ package web
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"berth"
 	"berth/internal/apitypes"
+	"berth/internal/wanaddr"
 )
 
 // Header values that answers share; do not change them. This package writes header names in net/http's
@@ -100,3 +102,15 @@ const headerWaited = "X-Berth-Waited"
 
 // headerTarget is on requests that other agents have passed on to this one because of node=.
 const headerTarget = "X-Berth-Target"
+
+// HeaderTranslate has the datacenter of the agent that was queried, if that agent has translate_wan_addrs.
+const HeaderTranslate = "X-Berth-Translate"
+
+// Addresses returns the view in which the client gets the rows of a datacenter.
+func (c *Call) Addresses(datacenter string) wanaddr.View {
+	from := c.RequestHeader(HeaderTranslate)
+	if from == "" || strings.EqualFold(from, datacenter) || c.Form.Has("untranslated") {
+		return wanaddr.Registered
+	}
+	return wanaddr.API
+}
