@@ -5,6 +5,7 @@
 package routes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -89,19 +90,21 @@ func (s Served) Next(routed, added, ofLinks []string) []string {
 	return next
 }
 
-// routeFor returns the route by which a host name reaches berth, or "" if it needs none.
+// routeFor returns the route by which a host name reaches berth, or "" if it needs none. It takes no other name away from
+// a link, because berth may not know the link's servers.
 func routeFor(host string, routed, ofLinks []string) string {
 	own, link := bestMatch(routed, host), bestMatch(ofLinks, host)
-	_, parent, _ := strings.Cut(host, ".")
+	label, parent, _ := strings.Cut(host, ".")
+	shared := bestMatch(domains.Shared, host) != ""
 	switch {
-	case own != "" && len(own) >= len(link): // with the same domain, resolved queries both
+	case own != "" && len(own) >= len(link):
 		return own
-	case link == host:
-		return host
-	case link == "" && bestMatch(domains.Shared, host) != "" && !slices.Contains(ofLinks, "."):
+	case link == "" && shared && !slices.Contains(ofLinks, "."):
 		return "" // resolved queries berth among others, and no public record can compete
+	case label == "*", link == "" && !shared: // the user has given that domain to berth
+		return parent
 	}
-	return parent
+	return cmp.Or(link, host) // with the same domain as a link, resolved queries both
 }
 
 // bestMatch returns the longest domain that is or contains name, or "".
