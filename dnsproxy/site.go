@@ -21,9 +21,10 @@ import (
 // site has the routes that follow from the host's own resolver settings, so that the names of its
 // LAN, cloud and VPNs resolve as they do without berth. Configured rules come before all of them.
 type site struct {
-	first   int        // the forward.Route.Rule of groups[0]
-	groups  [][]string // for forward.Config.SiteGroups; groups[0] are the upstreams on the LAN
-	rules   []rule     // longest first; at equal length a link's comes first
+	first   int            // the forward.Route.Rule of groups[0]
+	groups  [][]string     // for forward.Config.SiteGroups; groups[0] are the upstreams on the LAN
+	rules   []rule         // longest first; at equal length a link's comes first
+	names   map[string]int // the rules for single wire names
 	subnets []subnetRule
 	links   map[string]int  // for forward.Config.SiteLinks
 	search  map[string]bool // the wire names that programs on this host may append
@@ -45,7 +46,7 @@ var siteDomains = []string{
 // newSite makes the routes for cfg, whose Upstreams are complete. explicit reports whether the
 // operator named them.
 func newSite(cfg *forward.Config, explicit bool, search []string, links []resolved.Link) site {
-	s := site{first: len(cfg.Domains), links: map[string]int{}, search: map[string]bool{}}
+	s := site{first: len(cfg.Domains), names: map[string]int{}, links: map[string]int{}, search: map[string]bool{}}
 	hostname, _ := os.Hostname() // its domain is libc's default
 	_, hostDomain, _ := strings.Cut(hostname, ".")
 	s.addSearch(hostDomain)
@@ -63,6 +64,9 @@ func newSite(cfg *forward.Config, explicit bool, search []string, links []resolv
 		}
 		for _, d := range l.Domains {
 			s.addRules(s.addGroup(serversFor(links, d)), d)
+		}
+		for _, name := range l.Names {
+			s.names[string(newDomain(name).wire)] = index
 		}
 		s.addSearch(l.Domains...)
 		for _, p := range l.Subnets {
@@ -112,6 +116,9 @@ func (s *site) hasOwnServers() bool { return len(s.groups) > 2 }
 
 // privateRule finds the upstreams that may see a single label or a private reverse name.
 func (s *site) privateRule(name []byte) (index int, ok bool) {
+	if index, ok := s.names[string(name)]; ok {
+		return index, true
+	}
 	if r, _ := zoneOf(s.rules, name); r != nil && strings.Contains(r.text, ".") {
 		return r.index, true
 	}
@@ -141,9 +148,10 @@ func onLAN(servers []string) []string {
 
 // hostLinks follows the links of systemd-resolved. Server.reload guards it.
 type hostLinks struct {
-	reader resolved.Reader
-	inUse  []resolved.Link
-	warn   logs.Every
+	reader  resolved.Reader
+	tailnet tailnet
+	inUse   []resolved.Link
+	warn    logs.Every
 }
 
 // readLinks returns the links whose domains berth must route because it bypasses resolved or tailscaled.
@@ -156,7 +164,7 @@ func (s *Server) readLinks(cfg *Config) []resolved.Link {
 		s.log.Warn("reading the links of systemd-resolved failed; if that lasts, "+
 			"name the domains of VPNs in dns_config.upstreams", "err", err)
 	}
-	links = append(links, tailnetLinks(cfg.Forward.ResolvConf)...)
+	links = append(links, s.links.tailnet.links(cfg.Forward.ResolvConf)...)
 	for i := range links {
 		links[i].Servers = s.withoutSelf(links[i].Servers)
 	}

@@ -1,8 +1,10 @@
 package dnsproxy
 
 import (
+	"context"
 	"net/netip"
 	"slices"
+	"time"
 
 	"berth/dnsproxy/internal/resolved"
 	"berth/internal/host/hostdns"
@@ -11,9 +13,7 @@ import (
 
 var (
 	tailscaleServer = netip.AddrPortFrom(hostdns.TailscaleResolver, 53).String()
-	// tailscaleServers are the addresses of tailscaled's resolver in both families.
-	tailscaleServers = []string{tailscaleServer, "[fd7a:115c:a1e0::53]:53"}
-	tailnetAddrs     = netip.MustParsePrefix("100.64.0.0/10")
+	tailnetAddrs    = netip.MustParsePrefix("100.64.0.0/10")
 )
 
 // behindTailscale reports whether tailscaled forwards to this server, which reads its upstreams from the file.
@@ -21,19 +21,38 @@ func behindTailscale(file string) bool {
 	return file == hostdns.UpstreamsFile && tailscale.InFront(new(hostdns.Host))
 }
 
-// tailnetLinks routes the tailnet's names to tailscaled, for the containers that query berth directly.
-func tailnetLinks(file string) []resolved.Link {
+// tailnet caches what only Tailscale's CLI tells.
+type tailnet struct {
+	extraNames []string
+	expires    time.Time
+}
+
+// links routes the tailnet's names to tailscaled, for the containers that query berth directly.
+func (t *tailnet) links(file string) []resolved.Link {
 	if !behindTailscale(file) {
+		t.expires = time.Time{}
 		return nil
+	}
+	if time.Now().After(t.expires) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		if names, ok := tailscale.ExtraNames(ctx, new(hostdns.Host)); ok {
+			t.extraNames = names
+		}
+		t.expires = time.Now().Add(30 * time.Second)
 	}
 	domains := tailscale.Domains(new(hostdns.Host))
-	if len(domains) == 0 {
-		return nil
+	link := resolved.Link{Servers: []string{tailscaleServer}, Domains: domains, Names: t.extraNames}
+	if len(domains) > 0 { // without MagicDNS, tailscaled would send reverse names back
+		link.Subnets = []netip.Prefix{tailnetAddrs}
 	}
-	return []resolved.Link{{Servers: []string{tailscaleServer}, Domains: domains, Subnets: []netip.Prefix{tailnetAddrs}}}
+	return []resolved.Link{link}
 }
 
 // withoutTailscale drops a tailscaled that would send the queries back. resolvconf lists it among the other servers.
 func withoutTailscale(file string, upstreams []string) []string {
-	return slices.DeleteFunc(upstreams, func(u string) bool { return slices.Contains(tailscaleServers, u) && behindTailscale(file) })
+	return slices.DeleteFunc(upstreams, func(u string) bool {
+		at, err := netip.ParseAddrPort(u)
+		return err == nil && slices.Contains(hostdns.TailscaleResolvers, at.Addr()) && behindTailscale(file)
+	})
 }

@@ -357,6 +357,9 @@ func (b *build) nameServers(v View) (ns, glue []record) {
 
 // other answers names that are neither static nor under a configured domain.
 func (z *zones) other(b *build, q *wire.Query) plan {
+	if index, ok := b.set.site.names[string(q.Name())]; ok && q.Labels > 1 {
+		return b.forward(q, index)
+	}
 	if p, ok := b.special(q); ok {
 		return p
 	}

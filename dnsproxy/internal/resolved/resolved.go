@@ -29,6 +29,7 @@ const Dir = "/run/systemd/resolve"
 type Link struct {
 	Servers []string       // ip:port
 	Domains []string       // search and route-only domains; "." claims all names
+	Names   []string       // routed like Domains, but without the names below them
 	Subnets []netip.Prefix // resolved sends their reverse names to Servers
 }
 

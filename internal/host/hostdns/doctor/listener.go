@@ -107,12 +107,19 @@ func (d *doctor) hostLookup(ctx context.Context) {
 	if d.r == nil || d.r.Mode == hostdns.Docker {
 		return
 	}
+	if fault, fix := tailscale.Race(ctx, d.h, d.o.Domain); fault != "" {
+		d.add(hostdns.Bad, fix, "%s", fault)
+		return
+	}
 	name := hostdns.LocalName(d.o.Domain)
-	if addrs, err := probe.Lookup(ctx, d.h, name); err != nil {
+	if addrs, err := probe.Lookup(ctx, d.h, hostdns.Absolute(name)); err != nil { // no search domain's wildcard counts
 		fix := d.reinstallForOwner()
 		if tailscale.InFront(d.h) {
 			fix = "Tailscale does not forward to berth. Restart tailscaled; or, if the tailnet overrides DNS servers, " +
 				tailscale.Advice(d.o.Domain)
+			if why, certain := tailscale.Obstacle(ctx, d.h); certain {
+				fix = "Tailscale is the first server, and " + why + ": " + tailscale.Advice(d.o.Domain)
+			}
 		}
 		d.add(hostdns.Bad, fix, "getaddrinfo %s: %v", name, err)
 	} else {

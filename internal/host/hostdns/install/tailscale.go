@@ -15,16 +15,17 @@ func (o *Options) chooseForTailscale(h *hostdns.Host, f *facts) error {
 	if !tailscale.InFront(h) {
 		return nil
 	}
-	why := tailscale.Obstacle(context.Background(), h)
+	why, certain := tailscale.Obstacle(context.Background(), h)
 	if why == "" {
 		return nil
 	}
 	o.Mode = hostdns.Docker
-	o.hostAdvice = "Tailscale manages " + hostdns.ResolvConfPath + ", and " + why + ", so the host's own resolver stays as it is.\n" +
-		"For the host to resolve services too, do one of these:\n" +
-		"  - " + tailscale.Advice(o.Domain) + "\n" +
-		"  - unless the tailnet overrides DNS servers, run: berth host install --mode " + f.Owner + "\n" +
-		"    Containers then need the tailnet's split domains in dns_config.upstreams, with the server " + hostdns.TailscaleResolver.String()
+	o.hostAdvice = "Tailscale manages " + hostdns.ResolvConfPath + ", and " + why + ", so berth serves only containers.\n" +
+		"For the host to resolve services too: " + tailscale.Advice(o.Domain)
+	if !certain {
+		o.hostAdvice += "\nOr, unless the tailnet overrides DNS servers, run: berth host install --mode " + f.Owner + "\n" +
+			"Containers then need the tailnet's split domains in dns_config.upstreams, with the server " + hostdns.TailscaleResolver.String()
+	}
 	if o.NoDocker {
 		return errors.New(o.hostAdvice)
 	}
@@ -43,6 +44,21 @@ func (p *plan) behindTailscale() error {
 	case tailscale.InFront(p.h):
 		p.o.searchedLater = true
 		p.aside("Tailscale stays the first server and forwards to berth. Its accept-dns is turned off and on again for that")
+		if p.o.Fallback && p.h.TailscaleHasMovedResolvConf() {
+			p.o.Fallback = false
+			p.note("the former servers do not stay as a fallback, since Tailscale would query them together with berth")
+		}
+	}
+	return nil
+}
+
+// checkNoRace returns an error if the host's lookups of services would succeed only by luck.
+func checkNoRace(ctx context.Context, h *hostdns.Host, o Options) error {
+	if o.Mode == hostdns.Docker {
+		return nil
+	}
+	if fault, fix := tailscale.Race(ctx, h, o.Domain); fault != "" {
+		return errors.New(fault + ": " + fix)
 	}
 	return nil
 }

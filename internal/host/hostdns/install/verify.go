@@ -13,14 +13,21 @@ import (
 // verify looks up the names until all resolve, short names to the addresses that berth has. After the settle time it
 // returns the last error.
 func verify(ctx context.Context, h *hostdns.Host, o Options, names []string) error {
+	if err := checkNoRace(ctx, h, o); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, h.SettleTime())
 	defer cancel()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
 	for _, name := range names {
+		query := name
+		if name == hostdns.LocalName(o.Domain) { // a wildcard in a search domain must not stand in for berth
+			query = hostdns.Absolute(name)
+		}
 		var last error
 		for {
-			addrs, err := probe.Lookup(ctx, h, name)
+			addrs, err := probe.Lookup(ctx, h, query)
 			if err == nil {
 				err = checkAnswer(ctx, o, name, addrs)
 			}

@@ -4,9 +4,7 @@ package tailscale
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,51 +17,33 @@ import (
 // publicDomain has the names of all tailnets. Each tailnet has a route for it.
 const publicDomain = "ts.net"
 
-// InFront reports whether the host's programs query tailscaled first, through its own file or through resolvconf.
+// InFront reports whether the host's programs query tailscaled first, through its own file or through Debian's resolvconf.
+// openresolv does not count: it puts berth first, and does not list berth in the records that tailscaled reads.
 func InFront(h *hostdns.Host) bool {
 	conf := h.EffectiveResolvConf()
 	return h.TailscaleHasMovedResolvConf() ||
-		slices.Index(conf.Servers, hostdns.TailscaleResolver) == 0 && strings.Contains(conf.Comment, "resolvconf")
+		slices.Index(conf.Servers, hostdns.TailscaleResolver) == 0 && strings.Contains(conf.Comment, "resolvconf(8)")
 }
 
-// Domains returns the search domains that tailscaled answers itself. It lists the tailnet's first, which under Headscale
-// may be any domain.
+// Domains returns the domains that tailscaled does not forward to berth. The first search domain is the tailnet's, which under
+// Headscale may be any domain.
 func Domains(h *hostdns.Host) (domains []string) {
 	for i, d := range h.EffectiveResolvConf().Domains() {
 		added := h.TailscaleHasMovedResolvConf() && !slices.ContainsFunc(resolvconf.Read(h.Follow(hostdns.TailscaleBackup)).Search,
 			func(own string) bool { return strings.EqualFold(strings.TrimSuffix(own, "."), d) })
-		if i == 0 && added || strings.HasSuffix(d, "."+publicDomain) {
+		if strings.HasSuffix(d, "."+publicDomain) {
+			domains = append(domains, d, publicDomain) // a shared node keeps the domain of its own tailnet
+		} else if i == 0 && added {
 			domains = append(domains, d)
 		}
 	}
 	return domains
 }
 
-// Obstacle says why a name could be lost with berth behind tailscaled, or is "".
-func Obstacle(ctx context.Context, h *hostdns.Host) string {
-	var status struct {
-		Resolvers      []json.RawMessage
-		SplitDNSRoutes map[string][]json.RawMessage
-	}
-	out, err := h.Runner().Run(ctx, "", "tailscale", "dns", "status", "--json")
-	switch {
-	case err != nil || json.Unmarshal([]byte(out), &status) != nil:
-		return "`tailscale dns status --json` does not show its settings"
-	case len(status.Resolvers) > 0:
-		return "the tailnet overrides this host's DNS servers"
-	}
-	for _, domain := range slices.Sorted(maps.Keys(status.SplitDNSRoutes)) {
-		if name := strings.TrimSuffix(domain, "."); name != publicDomain && len(status.SplitDNSRoutes[domain]) > 0 {
-			return "the tailnet has its own servers for " + name
-		}
-	}
-	return ""
-}
-
 // Advice says how a host gets berth's names whatever the tailnet's settings are.
 func Advice(domain string) string {
 	return "on the DNS page of Tailscale's admin console, add a berth host's advertised address as a nameserver restricted to " +
-		"the domain " + domain + ", and the search domain " + hostdns.SearchDomain(domain)
+		"the domain " + domain + " (also for use with an exit node, if you have one), and the search domain " + hostdns.SearchDomain(domain)
 }
 
 // Reload makes a tailscaled that is in front read the host's servers again, which it does only when its settings change.

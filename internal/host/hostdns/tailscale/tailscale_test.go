@@ -27,6 +27,7 @@ func newDaemon(t *testing.T, status string) *daemon {
 	d := &daemon{Bench: hosttest.New(t)}
 	hosttest.UnderSystemd(d.Bench)
 	d.Programs.Reply["tailscale dns status --json"] = func([]string) (string, error) { return status, nil }
+	d.Programs.Reply["tailscale status --json"] = d.Programs.Reply["tailscale dns status --json"]
 	d.Programs.Reply["tailscale set --accept-dns=true"] = func([]string) (string, error) { d.up(); return "", nil }
 	d.Programs.Reply["tailscale set --accept-dns=false"] = func([]string) (string, error) {
 		return "", os.Rename(d.Root+hostdns.TailscaleBackup, d.Root+hostdns.ResolvConfPath)
@@ -70,10 +71,15 @@ func TestInstall_GoesBehindTailscale(t *testing.T) {
 }
 
 func TestInstall_OnlyForContainersWhereNamesCouldBeLost(t *testing.T) {
-	for _, status := range []string{"usage", `{"Resolvers": [{}]}`, `{"SplitDNSRoutes": {"corp.example.": [{}]}}`} {
+	for status, want := range map[string]string{
+		"usage":                            "1.96",
+		`{"Resolvers": [{}]}`:              "the tailnet overrides this",
+		`{"ExitNodeStatus": {"ID": "n1"}}`: "queries to an exit node",
+		`{"SplitDNSRoutes": {"corp.example.": [{}]}}`: "--mode resolvconf-file",
+	} {
 		d := newDaemon(t, status)
 		d.up()
-		hosttest.WantError(t, install.Apply(t.Context(), d.Host, install.Options{NoDocker: true}), "admin console", "--mode resolvconf-file")
+		hosttest.WantError(t, install.Apply(t.Context(), d.Host, install.Options{NoDocker: true}), "admin console", want)
 		testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{}))
 		testutil.Equal(t, d.chain(), "100.100.100.100 10.9.9.9 []")
 		hosttest.Contains(t, d.Read(hostdns.DaemonJSON), "169.254.53.1")
@@ -100,7 +106,7 @@ func TestUninstall_AfterTailscaledHasDied(t *testing.T) {
 }
 
 func TestDomains_AreNotThoseThatComeBack(t *testing.T) {
-	for first, want := range map[string]string{"tail1.ts.net added.example": "tail1.ts.net", "vpn.example": "vpn.example", "": ""} {
+	for first, want := range map[string]string{"tail1.ts.net added.example": "tail1.ts.net ts.net", "vpn.example": "vpn.example", "": ""} {
 		b := hosttest.New(t)
 		b.Write(hostdns.TailscaleBackup, hosttest.Corporate)
 		b.Write(hostdns.ResolvConfPath, strings.Replace(generated, "tail1.ts.net", first, 1))
@@ -116,4 +122,11 @@ func TestInstall_AfterAReleaseHasLeftALoop(t *testing.T) {
 	d.Write(hostdns.TailscaleBackup, "nameserver 10.5.5.5\n")
 	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{}))
 	testutil.Equal(t, d.chain(), "100.100.100.100 127.0.0.1 [10.5.5.5]")
+}
+
+func TestInstall_LeavesTailscaleNoOtherUpstream(t *testing.T) {
+	d := newDaemon(t, "{}")
+	d.up()
+	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{Fallback: true}))
+	testutil.Equal(t, strings.Contains(d.Read(hostdns.TailscaleBackup), "nameserver 10.9.9.9"), false)
 }
