@@ -45,6 +45,21 @@ const (
 	ManagerDropIn    = "/etc/NetworkManager/conf.d/zz-berth.conf"
 )
 
+// DhcpcdHookFiles are in the directories that distributions have for dhcpcd's hooks, and come before 20-resolv.conf.
+var DhcpcdHookFiles = []string{
+	"/usr/lib/dhcpcd/dhcpcd-hooks/19-berth", "/lib/dhcpcd/dhcpcd-hooks/19-berth",
+	"/usr/libexec/dhcpcd-hooks/19-berth", "/libexec/dhcpcd-hooks/19-berth",
+}
+
+const (
+	DhcpcdOwn   = "/run/dhcpcd/berth-resolv.conf" // Debian's dhcpcd.service may write to no other directory of /run
+	DhclientOwn = "/run/berth-dhclient/resolv.conf"
+	ManagerOwn  = "/run/NetworkManager/resolv.conf"
+)
+
+// DivertedFiles have what network managers would write to resolv.conf without berth.
+var DivertedFiles = []string{DhcpcdOwn, DhclientOwn, ManagerOwn}
+
 // Two programs are called resolvconf. Debian's keeps a record for each interface and runs the scripts in UpdateDir.
 // openresolv reads OpenresolvConf and runs the scripts in /lib/resolvconf.
 const (

@@ -19,6 +19,7 @@ type facts struct {
 	old         *record.Record // nil: berth is not installed
 	connected   bool           // the host's queries reach berth
 	sameServers bool           // nobody has named other servers since
+	diverted    []divertedFile
 }
 
 // withoutInstallation returns a file as it would be without the installation r, which may be nil: with what others have changed since.
@@ -110,9 +111,14 @@ func beneath(h *hostdns.Host, r *record.Record, now *facts) (*facts, error) {
 	if f.Entry, err = withoutInstallation(h, r, hostdns.ResolvConfPath); err != nil {
 		return nil, err
 	}
+	f.diverted = readDiverted(h, r.IsBerth)
+	latest, isNew := newDiverted(h, r, f.diverted)
+	if isNew = isNew && now.Entry.Same(r.Change(hostdns.ResolvConfPath).After); isNew {
+		f.Entry = latest
+	}
 	f.Conf = probe.ConfOf(h, f.Entry)
 	f.Conf.Servers = slices.DeleteFunc(f.Conf.Servers, func(ip netip.Addr) bool { return r.Mode != hostdns.Docker && r.IsBerth(ip) })
-	newServers := corrected(r, now.Conf) || putBack(r, now.Conf) || formerTargetChanged(h, r)
+	newServers := isNew || corrected(r, now.Conf) || putBack(r, now.Conf) || formerTargetChanged(h, r)
 	f.sameServers = r.Wrote(hostdns.ResolvConfPath) && !newServers || r.Mode == hostdns.ResolvConf && f.connected
 	return &f, nil
 }

@@ -1,19 +1,28 @@
 package install
 
 import (
+	"errors"
+	"path/filepath"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/hostfile"
 )
 
 // Hooks pass on the servers that a program learns but does not write into resolv.conf.
 
 // saveUpstreams is a shell function that takes the servers. Hooks run as root, so it opens no file in the agent's directory,
-// where a name may be a link, and only renames one to there.
+// where a name may be a link, and only renames one to there. It writes nothing while the servers stay the same.
 const saveUpstreams = `berth_save_upstreams() (
 	[ $# -gt 0 ] || exit 0
 	umask 022
 	mkdir -p ` + hostdns.CopyDir + `
+	[ -w ` + hostdns.CopyDir + ` ] || exit 0
+	if [ -f ` + hostdns.UpstreamsFile + ` ] && [ ! ` + hostdns.UpstreamsCopy + " -nt " + hostdns.UpstreamsFile + ` ]; then
+		[ "$(grep -s ^nameserver ` + hostdns.UpstreamsCopy + `)" != "$(printf 'nameserver %s\n' "$@")" ] || exit 0
+	fi
 	tmp="` + hostdns.UpstreamsCopy + `.$$"
 	for file in ` + hostdns.UpstreamsCopy + " " + hostdns.UpstreamsFile + `; do
 		{
@@ -24,12 +33,50 @@ const saveUpstreams = `berth_save_upstreams() (
 )
 `
 
-// dhclientHook keeps dhclient from writing resolv.conf, so that no lookup fails at a renewal.
-const dhclientHook = "# Written by `berth host install`: resolv.conf asks berth, and berth asks the servers from DHCP.\n" +
-	saveUpstreams + `make_resolv_conf() {
-	berth_save_upstreams $new_domain_name_servers $new_dhcp6_name_servers
+// dhcpHookHead has the functions with which a DHCP client leaves berth's resolv.conf alone, so that no lookup fails.
+// berth_divert saves its input as one of hostdns.DivertedFiles, and the servers in it as the upstreams.
+const dhcpHookHead = "# Written by `berth host install`: resolv.conf asks berth, and berth asks the servers from DHCP.\n" +
+	saveUpstreams + `berth_has_resolv_conf() {
+	grep -qsF '` + hostdns.Marker + "' " + hostdns.ResolvConfPath + " " + hostdns.TailscaleBackup + `
+}
+berth_divert() (
+	umask 022
+	mkdir -p "${1%/*}" && cat >"$1.$$" && mv -f "$1.$$" "$1" || exit
+	berth_save_upstreams $(awk '$1 == "nameserver" && !seen[$2]++ {print $2}' "$1")
+	exit 0
+)
+`
+
+// dhcpcdHook lets dhcpcd assemble its file as always. dhcpcd writes a file only if comp_file finds a difference.
+const dhcpcdHook = dhcpHookHead + `comp_file() {
+	[ "$1" = ` + hostdns.ResolvConfPath + ` ] && berth_has_resolv_conf && berth_divert ` + hostdns.DhcpcdOwn + ` <"$2" && return
+	[ -e "$1" ] && [ -e "$2" ] && [ "$(cksum <"$1")" = "$(cksum <"$2")" ]
 }
 `
+
+// dhclientHook yields to a hook that always replaces make_resolv_conf, with which administrators refuse DHCP's settings.
+const dhclientHook = dhcpHookHead + `if berth_has_resolv_conf && ! grep -qsR ^make_resolv_conf /etc/dhcp/dhclient-enter-hooks*; then
+	make_resolv_conf() {
+		{
+			case " $new_domain_search " in
+			*" $new_domain_name "* | *" $new_domain_name. "*) echo search $new_domain_search $new_dhcp6_domain_search ;;
+			*) echo search $new_domain_name $new_domain_search ;;
+			esac
+			printf 'nameserver %s\n' $new_domain_name_servers $new_dhcp6_name_servers
+		} | sed "/^search$/d; s/ [fF][eE]80:.*/&%$interface/" | berth_divert ` + hostdns.DhclientOwn + `
+	}
+fi
+`
+
+// hookDhcpcd plans the hook if dhcpcd is installed. On a read-only /usr, the watcher has to do.
+func (p *plan) hookDhcpcd() error {
+	for _, name := range hostdns.DhcpcdHookFiles {
+		if dir := p.h.Path(filepath.Dir(name)); hostfile.IsDir(dir) && !errors.Is(unix.Access(dir, unix.W_OK), unix.EROFS) {
+			return p.write(name, dhcpcdHook, hostfile.ModeFile)
+		}
+	}
+	return nil
+}
 
 const hookHead = "#!/bin/sh\n" + hostdns.Marker + "\n" + saveUpstreams
 

@@ -96,6 +96,9 @@ func (p *plan) write(name, text string, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
+	if name == hostdns.ResolvConfPath {
+		before = p.f.Entry // from which the text was made
+	}
 	after := hostfile.Entry{Kind: hostfile.Plain, Data: []byte(text), Mode: mode, UID: p.h.EUID()}
 	if before.Kind == hostfile.Plain {
 		after.Mode, after.UID, after.GID = before.Mode, before.UID, before.GID
@@ -149,10 +152,11 @@ func (p *plan) plainFile() error {
 	return nil
 }
 
+const managerDropIn = hostdns.Marker + "\n# berth follows " + hostdns.ManagerOwn + ".\n[main]\nrc-manager=unmanaged\n"
+
 // networkManager makes NetworkManager leave resolv.conf alone, and writes that file.
 func (p *plan) networkManager() error {
-	text := "# Written by `berth host install`.\n[main]\nrc-manager=unmanaged\n"
-	if err := p.write(hostdns.ManagerDropIn, text, hostfile.ModeFile); err != nil {
+	if err := p.write(hostdns.ManagerDropIn, managerDropIn, hostfile.ModeFile); err != nil {
 		return err
 	}
 	p.run(record.ReloadNetworkManager)

@@ -19,7 +19,10 @@ func (p *plan) writeResolvConf() error {
 			return err
 		}
 	}
-	return p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o), hostfile.ModeFile)
+	if err := p.hookDhcpcd(); err != nil {
+		return err
+	}
+	return p.write(hostdns.ResolvConfPath, render(p.f.Conf, p.o)+p.superseded(), hostfile.ModeFile)
 }
 
 // formerComment starts the line with the servers that berth has replaced. A VPN client saves resolv.conf and later puts it
@@ -41,7 +44,7 @@ func formerServers(s resolvconf.File) (servers []netip.Addr) {
 // othersComments returns the comments without berth's.
 func othersComments(s resolvconf.File) []string {
 	return slices.DeleteFunc(slices.Clone(s.Comments), func(line string) bool {
-		return strings.HasPrefix(line, hostdns.Marker) || strings.HasPrefix(line, formerComment)
+		return strings.HasPrefix(line, hostdns.Marker) || strings.HasPrefix(line, formerComment) || strings.HasPrefix(line, supersedesComment)
 	})
 }
 
