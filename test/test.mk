@@ -204,7 +204,7 @@ resolver-plain: HOSTS_ARGS = -run TestResolver_/plain
 resolver-plain: hosts ## of resolver-test, the host with a plain resolv.conf
 
 resolver-writers: HOSTS_ARGS = -run 'TestWriters_|TestOwnAddress_'
-resolver-writers: hosts ## of hosts, the resolver on Debian 13 beside dhcpcd, openresolv, networkd and a stand-in for Tailscale
+resolver-writers: hosts ## of hosts, the resolver on Debian 13 beside its network managers, resolvconf and a stand-in for Tailscale
 
 hosts-long: HOSTS_ARGS = -skip $(JOURNEY)
 hosts-long: hosts ## hosts without journey

@@ -40,7 +40,10 @@ type writerHost struct {
 // record is a name with its address.
 type record struct{ name, address string }
 
-var tailnetMachine = record{"nas.tail1234.ts.net", "100.64.0.7"}
+// tailnetRecords are a machine of the tailnet, one that another tailnet shares, and one of its ExtraRecords.
+var tailnetRecords = []record{
+	{"nas.tail1234.ts.net", "100.64.0.7"}, {"db.tail5678.ts.net.", "100.64.0.8"}, {"bl.example.net.", "100.64.0.9"},
+}
 
 // A container keeps the search list with which it started, so each comparison has new ones.
 const (
@@ -55,12 +58,12 @@ func (h *writerHost) recordWithoutBerth() {
 	h.t.Cleanup(func() {
 		if h.t.Failed() {
 			out, _ := h.Try(`tail -n 20 /etc/resolv*.conf /var/lib/berth/host-upstreams.conf || true
-				journalctl --no-pager -o cat -n 20 -u tailscaled -u networking`)
+				journalctl --no-pager -o cat -n 20 -u tailscaled -u networking -u router -u NetworkManager`)
 			h.t.Log(out)
 		}
 	})
 	h.enter(h.company)
-	h.Sh("echo 127.0.0.1 localhost >/etc/hosts; " + lab.InstallCompose + "\n" + h.install)
+	h.Sh("echo 127.0.0.1 localhost >/etc/hosts; " + lab.InstallCompose + "\n" + installRouter + "\n" + h.install)
 	h.before = map[office]map[lookup]string{}
 	for _, o := range []office{h.branch, h.company} {
 		h.moveTo(o)
@@ -70,12 +73,17 @@ func (h *writerHost) recordWithoutBerth() {
 }
 
 func (h *writerHost) enter(o office) {
-	h.office, h.Env = o, []string{"SERVER=" + o.server, "DOMAIN=" + o.domain}
+	site := h.IP
+	if o == h.branch {
+		site = "-branch"
+	}
+	h.office, h.Env = o, []string{"SERVER=" + o.server, "DOMAIN=" + o.domain, "SITE=" + site}
 }
 
 func (h *writerHost) moveTo(o office) {
 	h.enter(o)
-	h.Sh(h.lease)
+	h.Sh(restartRouter + "\n" + h.lease)
+	h.awaitAdvertisements(2)
 }
 
 // fullName is known only to the server that the host should use now.
@@ -112,7 +120,10 @@ func (h *writerHost) lookUp(phase string) map[lookup]string {
 		settled = append(settled, record{"wiki", h.office.wiki})
 	}
 	if h.tailnet {
-		names, settled = append(names, tailnetMachine.name, "nas"), append(settled, tailnetMachine)
+		names, settled = append(names, "nas"), append(settled, tailnetRecords...)
+		for _, r := range tailnetRecords {
+			names = append(names, r.name)
+		}
 	}
 	if h.installed && !h.keepsFile {
 		settled = append(settled, record{"web", webAddress})
@@ -137,6 +148,12 @@ func (h *writerHost) compare(phase string) {
 		if !h.installed || h.keepsFile && key.place == "host" {
 			continue
 		}
+		if h.stub && key.place == "compose" { // they have left resolved's stub, which rejects single labels and long chains
+			want[key] = append(want[key], h.before[h.office][lookup{"bridge", key.client, key.name}])
+			if result == failure {
+				want[key] = append(want[key], notFound)
+			}
+		}
 		for _, n := range catalogNames {
 			if !h.keepsFile || strings.Contains(n.name, ".") {
 				want[lookup{key.place, key.client, n.name}] = []string{n.running}
@@ -144,4 +161,43 @@ func (h *writerHost) compare(phase string) {
 		}
 	}
 	compareLookups(h.t, phase, h.lookUp(phase), want)
+}
+
+// awaitAdvertisements returns once the host has received n more router advertisements.
+func (h *writerHost) awaitAdvertisements(n int) {
+	h.t.Helper()
+	const count = "awk '/Icmp6InRouterAdvertisements/ {print $2}' /proc/net/dev_snmp6/lan0"
+	h.Await(fmt.Sprintf("test $(%s) -ge $((%s + %d))", count, h.Sh(count), n))
+}
+
+// keepLookingUp has the host look up a service without a pause. The function that it returns ends that, and fails the
+// test if one lookup has failed.
+func (h *writerHost) keepLookingUp() (judge func()) {
+	if !h.seamless {
+		return func() {}
+	}
+	h.await("before the lookups", places["host"], record{"web", webAddress})
+	h.Sh(`rm -f /run/enough; systemd-run -q -u lookups --nice 10 sh -c \
+		'until [ -e /run/enough ]; do /shared/lookup-glibc web web.service.consul; done >/run/lookups'`)
+	return func() {
+		h.t.Helper()
+		h.Await("touch /run/enough; ! systemctl is-active lookups")
+		results := h.Sh("cut -f 2 /run/lookups | sort | uniq -c")
+		h.t.Log("lookups:", results)
+		if f := strings.Fields(results); len(f) != 2 || f[1] != webAddress {
+			h.t.Error("not every lookup has returned " + webAddress)
+		}
+	}
+}
+
+// checkIdle fails the test if advertisements that change nothing make berth write to the disk.
+func (h *writerHost) checkIdle() {
+	h.t.Helper()
+	const stamps = "stat -c '%n %i %y' /etc/resolv.conf /var/lib/berth-host-dns /var/lib/berth/host-*"
+	h.awaitAdvertisements(2)
+	before := h.Sh(stamps)
+	h.awaitAdvertisements(3)
+	if after := h.Sh(stamps); after != before {
+		h.t.Errorf("files were written; before:\n%s\nafter:\n%s", before, after)
+	}
 }

@@ -18,6 +18,8 @@ type writer struct {
 	beforeBerth string // runs after the results without berth are known
 	afterBerth  func(*writerHost)
 
+	seamless  bool // no lookup of a service may fail
+	stub      bool // resolv.conf names systemd-resolved
 	tailnet   bool // the host is in one
 	overrides bool // the tailnet has the company's server, whatever the lease says
 	keepsFile bool // berth must leave resolv.conf to the program, so only containers get services, by their full names
@@ -28,22 +30,60 @@ const (
 	writeInPlace = printLease + " >/etc/resolv.conf"
 	writeRenamed = printLease + " >/etc/resolv.new; mv /etc/resolv.new /etc/resolv.conf"
 
-	// As on a new Debian 13, ifupdown starts dhcpcd. noarp saves 5 s for each lease.
-	installDhcpcd = `printf 'hostname\nnoarp\nnodelay\nnoipv4ll\nipv4only\n' >>/etc/dhcpcd.conf
-		touch /etc/dhcp-options; cp /shared/dhcp-server.service /etc/systemd/system; systemctl -q enable --now dhcp-server
-		printf 'auto lan0\niface lan0 inet dhcp\n' >/etc/network/interfaces; systemctl restart networking`
-	renewLease = `printf 'option:dns-server,%s\noption:domain-search,%s\n' $SERVER $DOMAIN >/etc/dhcp-options
-		systemctl kill -s HUP dhcp-server; dhcpcd --rebind lan0`
+	// The image's resolvconf is that of systemd-resolved, which DHCP clients would call.
+	installRouter = `rm /usr/sbin/resolvconf; cp /shared/router.service /etc/systemd/system; systemctl -q enable router
+		` + restartRouter
+	restartRouter = "env | grep -E '^(SERVER|DOMAIN|SITE)=' >/etc/office; systemctl restart router"
 
+	// As on a new Debian 13, ifupdown starts dhcpcd. noarp saves 5 s for each lease.
+	installDhcpcd = `rm /usr/sbin/dhclient; printf 'noarp\nnodelay\nnoipv4ll\nwaitip 4\n' >>/etc/dhcpcd.conf; ` + startIfupdown
+	startIfupdown = `printf 'auto lan0\niface lan0 inet dhcp\n' >/etc/network/interfaces; systemctl restart networking`
+	renewLease    = "ifdown lan0; ifup lan0" // dhcpcd 10.1 can lose its configuration at a --rebind during an advertisement
+
+	installNetworkManager = `printf '[keyfile]\nunmanaged-devices=except:interface-name:lan0\n' >/etc/NetworkManager/conf.d/lab.conf
+		printf '[device]\nkeep-configuration=no\n' >>/etc/NetworkManager/conf.d/lab.conf
+		systemctl -q enable --now NetworkManager; nmcli connection add type ethernet ifname lan0 con-name lan`
+
+	// resolved queries a server only through the link that has named it, so the office's belongs to eth0.
+	installNetworkd = `printf '[Match]\nName=lan0\n[Network]\nDHCP=ipv4\nIPv6AcceptRA=yes\nUseDomains=yes\n[DHCPv4]\nUseDNS=no\n' \
+			>/etc/systemd/network/lan0.network
+		printf '[Resolve]\nLLMNR=no\nMulticastDNS=no\nFallbackDNS=\n' >/etc/systemd/resolved.conf
+		ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
+		systemctl -q mask systemd-networkd-wait-online; systemctl -q enable --now systemd-networkd systemd-resolved; ` + startDocker
+	reloadNetworkd = `printf '[Match]\nName=eth0\n[Network]\nKeepConfiguration=yes\nLinkLocalAddressing=no\nDNS=%s\nDomains=%s\n' \
+			$SERVER $DOMAIN >/etc/systemd/network/eth0.network
+		networkctl reload; networkctl renew lan0`
+
+	installOpenresolv = "dpkg -P systemd-resolved; dpkg -i /shared/openresolv.deb; resolvconf -u\n" + installDhcpcd + "\n"
+	installResolvconf = "dpkg -P systemd-resolved; : >/etc/resolv.conf; dpkg -i /shared/resolvconf.deb\n" +
+		"ln -sf /run/resolvconf/resolv.conf /etc/resolv.conf; resolvconf --enable-updates\n" + installDhcpcd + "\n"
+
+	// The real tailscaled reads the other records again when the host's network changes.
+	renewForTailscale = renewLease + `
+		timeout 60 sh -c 'until grep -rqw $SERVER /run/resolvconf/*/ && grep -q $DOMAIN /run/resolvconf/*/lan0.ra; do sleep 0.1; done'
+		tailscale set --accept-dns=false; tailscale set --accept-dns=true`
 	installTailscale = `install /shared/tailscale /usr/bin; cp /shared/tailscaled.service /etc/systemd/system
 		systemctl -q enable --now tailscaled`
 	removeTailscale = "systemctl -q disable --now tailscaled; rm /usr/bin/tailscale /etc/systemd/system/tailscaled.service"
 )
 
 var writers = []writer{
-	{name: "dhcpcd", install: installDhcpcd, lease: renewLease},
-	{name: "openresolv", install: "dpkg -i /shared/openresolv.deb; resolvconf -u\n" + installDhcpcd,
-		lease: renewLease + "; test -d /run/resolvconf/keys"},
+	{name: "dhcpcd", install: installDhcpcd, lease: renewLease, seamless: true, afterBerth: varyDhcpcd},
+	{name: "dhclient", install: "rm /usr/sbin/dhcpcd; " + startIfupdown, lease: renewLease, seamless: true},
+	{name: "networkmanager", install: installNetworkManager, lease: "nmcli connection up lan", seamless: true},
+	{name: "networkd", install: installNetworkd, lease: reloadNetworkd, seamless: true, stub: true,
+		afterBerth: func(h *writerHost) { h.Sh(startDocker) }}, // for musl's short names
+	{name: "openresolv", install: installOpenresolv, lease: renewLease + "; test -d /run/resolvconf/keys", seamless: true},
+	{name: "resolvconf", install: installResolvconf, lease: renewLease, seamless: true},
+	{name: "tailscale-openresolv-first", install: installOpenresolv + installTailscale, lease: renewForTailscale, tailnet: true},
+	{name: "tailscale-openresolv-later", install: installOpenresolv + installTailscale, lease: renewForTailscale, tailnet: true,
+		beforeBerth: removeTailscale, afterBerth: func(h *writerHost) { h.Sh(installTailscale) }},
+	{name: "tailscale-resolvconf-first", install: installResolvconf + installTailscale, lease: renewForTailscale, tailnet: true,
+		keepsFile: true, afterBerth: refuseToRace},
+	{name: "tailscale-resolvconf-later", install: installResolvconf + installTailscale, lease: renewForTailscale, tailnet: true,
+		keepsFile: true, beforeBerth: removeTailscale, afterBerth: leaveTheRace},
+	{name: "tailscale-exit-node", install: `printf 'EXIT_NODE=1\nRESOLVER=%s\n' $SERVER >/etc/default/tailscaled; ` + installTailscale,
+		lease: writeRenamed, tailnet: true, overrides: true, keepsFile: true},
 	{name: "tailscale-first", install: installTailscale, lease: writeRenamed, tailnet: true},
 	{name: "tailscale-later", install: installTailscale, lease: writeRenamed, tailnet: true,
 		beforeBerth: removeTailscale, afterBerth: func(h *writerHost) { h.Sh(installTailscale) }},
@@ -53,6 +93,46 @@ var writers = []writer{
 	{name: "vpn", lease: writeRenamed, afterBerth: connectAndDisconnect},
 	{name: "writes-back", lease: printLease + " >/etc/wanted.new; mv /etc/wanted.new /etc/wanted; " + writeInPlace,
 		afterBerth: startWritingBack, keepsFile: true},
+}
+
+// varyDhcpcd changes each of the sources from which dhcpcd makes its resolv.conf.
+func varyDhcpcd(h *writerHost) {
+	upstreams := func(want string) {
+		h.t.Helper()
+		h.Await(`sed -n 's/^nameserver //p' /var/lib/berth/host-upstreams.conf | xargs | tee /dev/stderr | grep -x "` + want + `"`)
+	}
+	h.Sh("echo nameserver $UPSTREAM >/etc/resolv.conf.head; echo options edns0 >/etc/resolv.conf.tail")
+	upstreams("$UPSTREAM $SERVER fe80::53%lan0")
+	h.Await("grep 'options edns0' /etc/resolv.conf")
+
+	h.Sh("rm /etc/resolv.conf.head /etc/resolv.conf.tail; SERVER=; " + restartRouter + "; " + renewLease)
+	upstreams("fe80::53%lan0")
+	h.Await("journalctl -u berth | grep 'upstreams changed' | tail -n 1 | grep -vF $SERVER")
+	h.await("with a link-local upstream", places["host"], h.fullName())
+
+	h.Sh("systemctl stop berth-watch") // as on a host without systemd
+	h.moveTo(h.company)
+	upstreams("$SERVER fe80::53%lan0")
+	h.checkIdle()
+	h.Sh("systemctl start berth-watch; kill -KILL $(cat /run/radvd.pid)") // the advertised server expires
+	upstreams("$SERVER")
+	h.moveTo(h.company)
+}
+
+// refuseToRace asks for the mode in which tailscaled would query berth and the company's server, which is the slower one.
+func refuseToRace(h *writerHost) {
+	h.Refuses("berth host install --yes --mode resolvconf", h.company.server, "first response")
+	h.Await("berth host doctor")
+}
+
+// leaveTheRace adds Tailscale to a host with berth, and follows the doctor's advice.
+func leaveTheRace(h *writerHost) {
+	h.Sh(installTailscale)
+	for _, command := range []string{"berth doctor", "berth host doctor", "berth host install --yes"} {
+		h.Refuses(command, h.company.server, "--mode docker")
+	}
+	h.Sh("berth host install --yes --mode docker; " + startDocker)
+	h.Await("berth host doctor")
 }
 
 // connectAndDisconnect does what the scripts of VPN clients do. The file that they save and restore is berth's, so it
@@ -72,7 +152,7 @@ func startWritingBack(h *writerHost) {
 }
 
 // TestWriters_BeforeEqualsAfter takes a host through a lease from another office, a reboot and an uninstall. Each time the
-// host and its containers must resolve what they did in that office without berth.
+// host and its containers must resolve what they did in that office without berth. Router advertisements arrive throughout.
 func TestWriters_BeforeEqualsAfter(t *testing.T) {
 	l := lab.New(t)
 	l.UseDebian13()
@@ -80,8 +160,9 @@ func TestWriters_BeforeEqualsAfter(t *testing.T) {
 	l.ShareCompose()
 	buildLookups(l)
 	lab.Must(t, "go", "build", "-o", l.Shared, "./test/hosts/testdata/tailscale")
-	lab.Must(t, "scripts/test/openresolv.sh", l.Shared)
-	lab.Must(t, "cp", "test/hosts/testdata/tailscale/tailscaled.service", "test/hosts/testdata/dhcp-server.service", l.Shared)
+	lab.Must(t, "scripts/test/resolvconf.sh", l.Shared)
+	lab.Must(t, "cp", "test/hosts/testdata/tailscale/tailscaled.service", "test/hosts/testdata/router.service",
+		"test/hosts/testdata/router.sh", l.Shared)
 	network := startOffices(l, len(writers))
 	for i, w := range writers {
 		l.RunHost(i+1, w.name, func(l *lab.Lab, host *lab.Host) {
@@ -92,6 +173,7 @@ func TestWriters_BeforeEqualsAfter(t *testing.T) {
 			h.t.Log(h.Sh(installPackage + " >/dev/null 2>&1; berth init -yes -advertise eth0"))
 			h.Sh("berth services register -name web -port 80 -address " + webAddress + "; berth wait web")
 			h.installed = true
+			judge := h.keepLookingUp()
 			if w.afterBerth != nil {
 				w.afterBerth(h)
 			}
@@ -100,9 +182,15 @@ func TestWriters_BeforeEqualsAfter(t *testing.T) {
 			h.moveTo(h.branch)
 			h.await("in a container that is older than the lease", places["bridge"], h.fullName())
 			h.compare("after a lease")
+			if w.seamless {
+				h.checkIdle()
+			}
+			judge()
 
 			h.Reboot()
+			judge = h.keepLookingUp()
 			h.compare("after a reboot")
+			judge()
 			if !w.keepsFile {
 				h.Await("berth host doctor")
 			}
@@ -113,8 +201,12 @@ func TestWriters_BeforeEqualsAfter(t *testing.T) {
 			if w.tailnet {
 				h.Sh(removeTailscale) // which brings its backup to light
 			}
-			testutil.Equal(h.t, h.Sh(`grep -E '^(nameserver|search)' /etc/resolv.conf | sort`),
-				"nameserver "+h.branch.server+"\nsearch "+h.branch.domain)
+			server := h.branch.server
+			if w.stub {
+				server = "127.0.0.53"
+			}
+			testutil.Equal(h.t, h.Sh(`grep -E '^(nameserver|search)' /etc/resolv.conf | sed '/fe80::53/d; s/\.$//' | sort`),
+				"nameserver "+server+"\nsearch "+h.branch.domain)
 		})
 	}
 }

@@ -33,7 +33,7 @@ func TestFetch_Engine(t *testing.T) {
 func TestFetch_UnknownKey(t *testing.T) {
 	onUbuntu(t, func(t *testing.T, m machine) {
 		m.publish(debian, "unstable", "-u unknown", "openresolv_1")
-		if _, err := m.try("scripts/test/openresolv.sh ."); err == nil || !strings.Contains(err.Error(), "is not signed") {
+		if _, err := m.try("scripts/test/resolvconf.sh ."); err == nil || !strings.Contains(err.Error(), "is not signed") {
 			t.Fatalf("want a refused signature, got: %v", err)
 		}
 	})

@@ -1,9 +1,10 @@
-// Tailscale stands in for the DNS of tailscaled on a host without systemd-resolved or resolvconf, and for its CLI.
+// Tailscale stands in for the DNS of tailscaled on a host without systemd-resolved, and for its CLI.
 // It imitates the behaviour of net/dns and of `tailscale dns status` in github.com/tailscale/tailscale.
 //
-//	tailscale daemon [RESOLVER]    with RESOLVER, the tailnet overrides local DNS
+//	tailscale daemon [RESOLVER]    with RESOLVER, the tailnet overrides local DNS; with $EXIT_NODE too, an exit node does
 //	tailscale set --accept-dns=false|true
 //	tailscale dns status --json
+//	tailscale status --json --peers=false
 package main
 
 import (
@@ -27,7 +28,7 @@ const (
 func main() {
 	log.SetFlags(0)
 	if len(os.Args) > 1 && os.Args[1] == "daemon" {
-		(&Daemon{override: os.Args[2:]}).run()
+		(&Daemon{override: os.Args[2:], exitNode: os.Getenv("EXIT_NODE") != ""}).run()
 		return
 	}
 	client, err := rpc.Dial("unix", socket)
@@ -53,6 +54,7 @@ func (d *Daemon) run() {
 	must(rpc.Register(d))
 	commands, err := net.Listen("unix", socket)
 	must(err)
+	must(os.Chmod(socket, 0o666)) // every user may read the status
 	go rpc.Accept(commands)
 	for tick := time.Tick(10 * time.Millisecond); ; {
 		select {
@@ -78,6 +80,11 @@ func (d *Daemon) Command(line string, output *string) error {
 		must(os.RemoveAll(refusalFile))
 	case "dns status --json":
 		*output = d.status()
+	case "status --json --peers=false":
+		*output = `{"BackendState": "Running"}`
+		if d.exitNode {
+			*output = `{"BackendState": "Running", "ExitNodeStatus": {"ID": "n1", "Online": true}}`
+		}
 	default:
 		return fmt.Errorf("the stand-in has no command %q", line)
 	}
@@ -95,9 +102,10 @@ func (d *Daemon) status() string {
 		"CurrentTailnet": object{"MagicDNSEnabled": true, "MagicDNSSuffix": tailnet, "SelfDNSName": "self." + tailnet + "."},
 		"SplitDNSRoutes": object{"ts.net.": []object{{"Addr": "192.0.2.53"}}},
 		"SearchDomains":  []string{tailnet},
+		"ExtraRecords":   []object{{"Name": extraRecord, "Value": hosts[extraRecord]}},
 		"SystemDNS":      object{"Nameservers": servers, "SearchDomains": search},
 	}
-	if len(d.override) > 0 {
+	if len(d.override) > 0 && !d.exitNode {
 		status["Resolvers"] = []object{{"Addr": d.override[0]}}
 	}
 	text, err := json.MarshalIndent(status, "", "  ")

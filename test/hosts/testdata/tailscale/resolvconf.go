@@ -22,7 +22,8 @@ const (
 
 // Daemon is tailscaled.
 type Daemon struct {
-	override []string // the tailnet's resolvers
+	override []string // the tailnet's resolvers, or the exit node's
+	exitNode bool
 
 	mu          sync.Mutex
 	upstreams   []string
@@ -46,6 +47,9 @@ func ownsResolvConf() bool {
 
 // baseConfig returns what the host would use without Tailscale.
 func baseConfig() (servers, search []string) {
+	if records != nil {
+		return records.blend()
+	}
 	name := resolvConf
 	if ownsResolvConf() {
 		name = backupFile
@@ -68,22 +72,31 @@ func (d *Daemon) configure() {
 		d.upstreams, search = baseConfig()
 	}
 	search = slices.DeleteFunc(search, func(domain string) bool { return domain == tailnet })
+	text := "# resolv.conf(5) file " + signature + "\n\nnameserver " + strings.Join(serviceIPs, "\nnameserver ") +
+		"\nsearch " + strings.Join(append([]string{tailnet}, search...), " ") + "\n"
+	log.Print("forwarding to ", d.upstreams)
+	if records != nil {
+		shell(records.add, text)
+		return
+	}
 	if !ownsResolvConf() {
 		if err := os.Rename(resolvConf, backupFile); errors.Is(err, fs.ErrNotExist) {
 			must(os.RemoveAll(backupFile))
 		}
 	}
-	d.written = "# resolv.conf(5) file " + signature + "\n\nnameserver " + strings.Join(serviceIPs, "\nnameserver ") +
-		"\nsearch " + strings.Join(append([]string{tailnet}, search...), " ") + "\n"
+	d.written = text
 	must(os.WriteFile(resolvConf+".tailscale", []byte(d.written), 0o644))
 	must(os.Rename(resolvConf+".tailscale", resolvConf))
 	d.foreign = ""
-	log.Print("forwarding to ", d.upstreams)
 }
 
 // restore puts the backup back, or discards it if another program has written resolv.conf.
 func (d *Daemon) restore() {
 	d.written, d.upstreams = "", nil
+	if records != nil {
+		shell(records.remove, "")
+		return
+	}
 	if exists(backupFile) && (ownsResolvConf() || !exists(resolvConf)) {
 		must(os.Rename(backupFile, resolvConf))
 	}

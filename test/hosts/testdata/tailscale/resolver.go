@@ -10,6 +10,12 @@ import (
 
 var serviceIPs = []string{"100.100.100.100", "fd7a:115c:a1e0::53"}
 
+// extraRecord has names of the site below it, which tailscaled forwards.
+const extraRecord = "bl.example.net."
+
+// hosts are a machine of the tailnet, one that another tailnet shares, and the extra record.
+var hosts = map[string]string{"nas." + tailnet + ".": "100.64.0.7", "db.tail5678.ts.net.": "100.64.0.8", extraRecord: "100.64.0.9"}
+
 // listen serves on a high port, to which the unit redirects port 53 of the IPv4 address. The real tailscaled takes
 // queries from its tunnel, so it has no socket on port 53 either.
 func (d *Daemon) listen() {
@@ -22,17 +28,18 @@ func (d *Daemon) listen() {
 	go func() { must(dns.ActivateAndServe(tcp, nil, d)) }()
 }
 
-// ServeDNS knows one machine of the tailnet, and forwards the names outside it.
+// ServeDNS knows the hosts, and forwards other names outside ts.net.
 func (d *Daemon) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	response := new(dns.Msg).SetReply(query)
-	switch q := query.Question[0]; {
-	case !dns.IsSubDomain("ts.net.", q.Name):
+	q := query.Question[0]
+	switch address := hosts[strings.ToLower(q.Name)]; {
+	case address == "" && !dns.IsSubDomain("ts.net.", q.Name):
 		response = d.forward(w.LocalAddr().Network(), query)
-	case !strings.EqualFold(q.Name, "nas."+tailnet+"."):
+	case address == "":
 		response.Rcode = dns.RcodeNameError
 	case q.Qtype == dns.TypeA:
 		header := dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET}
-		response.Answer = []dns.RR{&dns.A{Hdr: header, A: net.IPv4(100, 64, 0, 7)}}
+		response.Answer = []dns.RR{&dns.A{Hdr: header, A: net.ParseIP(address)}}
 	}
 	response.RecursionAvailable, response.Compress = true, true
 	_ = w.WriteMsg(response) // the client repeats its query
