@@ -449,7 +449,8 @@ func (b *hostBench) dhclient(t *testing.T) {
 	b.file(t, "/etc/resolv.conf", string(before))
 	b.host(t, 0, "status", "host-upstreams.conf unless recursors are configured:\n  10.99.0.54\n  10.99.0.53\n")
 	b.host(t, 0, "uninstall", "removed /etc/dhcp/dhclient-enter-hooks.d/zz-berth")
-	b.file(t, "/etc/resolv.conf", corporateConf)
+	b.file(t, "/etc/resolv.conf", "nameserver 10.99.0.54\nnameserver 10.99.0.53\n")
+	b.write("/etc/resolv.conf", corporateConf)
 }
 
 func (b *hostBench) withoutGetent(t *testing.T) {

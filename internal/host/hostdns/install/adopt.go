@@ -34,6 +34,9 @@ func Overwritten(h *hostdns.Host, r *record.Record) (_ resolvconf.File, ok bool)
 	case err != nil || r.Phase != record.PhaseInstalled || r.Mode == hostdns.Docker || linksToBerth(h, r, now):
 		return conf, false
 	case c.Path != "":
+		if latest, ok := newDiverted(h, r, readDiverted(h, r.IsBerth)); ok && now.Same(c.After) {
+			return probe.ConfOf(h, latest), true
+		}
 		return conf, !now.Same(c.After) || formerTargetChanged(h, r)
 	case r.LeadsToBerth(conf):
 		return conf, resolvedGotServers(h, r)

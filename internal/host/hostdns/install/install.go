@@ -41,6 +41,9 @@ func Install(ctx context.Context, h *hostdns.Host, o Options) error {
 	o.olderAgent = isOlderAgent(ctx, o)
 	p, err := newPlan(h, o, f)
 	if err == nil && p.inPlace() {
+		if err := checkNoRace(ctx, h, o); err != nil {
+			return err
+		}
 		h.Printf("installed already in mode %s, and nothing needs repair\n", o.Mode)
 		return nil
 	}
@@ -191,6 +194,11 @@ func (p *plan) applyAndUnlock(ctx context.Context, names []string, unlock func()
 			return err
 		}
 		retired.commands(ctx)
+		if retired.r.Wrote(hostdns.UpdateDir + "/berth") { // only now is berth's record gone
+			if err := tailscale.Reload(ctx, h); err != nil {
+				return err
+			}
+		}
 		return p.test(ctx, names)
 	})
 	unlock()

@@ -48,7 +48,7 @@ func (p *plan) show() {
 		case c.Path == "":
 			printf("$ %s\n", commandLine(c))
 		case now.Same(c.After):
-		case slices.Contains(longFiles, c.Path) && !p.o.DryRun:
+		case (slices.Contains(longFiles, c.Path) || strings.HasPrefix(string(c.After.Data), dhcpHookHead)) && !p.o.DryRun:
 			printf("+++ %s (--dry-run shows it)\n", c.Path)
 		default:
 			printf("%s", hostfile.Diff(c.Path, now, c.After))

@@ -10,6 +10,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 )
 
 // Whoever changes an installation holds record.Lock, and first saves the way back in the record. So whoever gets the lock
@@ -96,6 +97,9 @@ func rollBack(h *hostdns.Host, r *record.Record, cause error) error {
 	err := back.change(ctx)
 	if !anyPending(h, back.changes) || err == nil {
 		(&removal{h: h, r: &record.Record{Changes: without(r.Changes, earlier.Changes)}}).commands(ctx)
+		if r.Mode != earlier.Mode { // those commands may have removed berth's record for resolvconf
+			err = errors.Join(err, tailscale.Reload(ctx, h))
+		}
 		err = errors.Join(err, record.Save(h, earlier))
 	}
 	if err != nil {

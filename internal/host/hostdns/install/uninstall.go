@@ -191,6 +191,9 @@ func (u *removal) file(c record.Change) (ok bool) {
 		h.Printf("  %v\n", err)
 		return false
 	}
+	if latest, ok := newDiverted(h, u.r, readDiverted(h, u.r.IsBerth)); ok && c.Path == hostdns.ResolvConfPath {
+		c.Before = latest // no watcher has recorded it
+	}
 	if err := c.Before.Put(h.Path(c.Path)); err != nil {
 		h.Printf("  %s: %v\n", c.Path, err)
 		return false

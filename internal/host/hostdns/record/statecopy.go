@@ -83,12 +83,12 @@ func isMarked(h *hostdns.Host, name string) bool {
 
 // markedFiles lists the files of an installation, whether or not it has a record.
 func markedFiles(h *hostdns.Host) (names []string) {
-	for _, name := range []string{
+	for _, name := range append([]string{
 		hostdns.ResolvConfPath, hostdns.DhclientHookFile, hostdns.ResolvedDropIn, hostdns.TrustAnchorFile,
 		hostdns.LinkUnit, hostdns.LinkDropIn, hostdns.ManagerDropIn,
 		hostdns.UpdateDir + "/berth", hostdns.ResolvconfDefaults, hostdns.ResolvconfTail, hostdns.OpenresolvHook, hostdns.OpenresolvConf,
 		hostdns.StandbyUnit, hostdns.StandbyWanted, hostdns.DockerDropIn, hostdns.WatchUnit,
-	} {
+	}, hostdns.DhcpcdHookFiles...) {
 		if isMarked(h, name) {
 			names = append(names, name)
 		}

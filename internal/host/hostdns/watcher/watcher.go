@@ -16,6 +16,7 @@ import (
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
+	"berth/internal/text/plain"
 )
 
 const (
@@ -36,7 +37,9 @@ func Run(ctx context.Context, h *hostdns.Host, program string, log *slog.Logger)
 	started, _ := os.Stat(program) // if it is missing, the next one differs
 	k := newKeeper(h, log)
 	filewatch.Watcher{
-		Paths: func() []string { return []string{h.Path(hostdns.ResolvConfPath), h.Follow(hostdns.ResolvConfPath)} },
+		Paths: func() []string {
+			return append(plain.Each(hostdns.DivertedFiles, h.Path), h.Path(hostdns.ResolvConfPath), h.Follow(hostdns.ResolvConfPath))
+		},
 		Look: func() {
 			if now, err := os.Stat(program); err == nil && !os.SameFile(now, started) {
 				log.Info("ending, because berth was replaced", "program", program)
