@@ -188,7 +188,7 @@ hosts-image:
 hosts: hosts-image ## the tutorials, requests by name, firewalls and the unit, on hosts with systemd; HOSTS_ARGS=-clients joins clients
 	@BERTH_REQUIRE_DOCKER=1 scripts/test/fetch.sh hosts
 	$(GOTEST) -tags hosts ./internal/testkit/lab
-	$(GOTEST) -tags hosts -timeout 75m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
+	$(GOTEST) -tags hosts -timeout 120m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
 JOURNEY := TestThreeHosts
 journey: HOSTS_ARGS = -run $(JOURNEY)

@@ -128,10 +128,10 @@ func refuseToRace(h *writerHost) {
 // leaveTheRace adds Tailscale to a host with berth, and follows the doctor's advice.
 func leaveTheRace(h *writerHost) {
 	h.Sh(installTailscale)
-	for _, command := range []string{"berth doctor", "berth host doctor", "berth host install --yes"} {
+	for _, command := range []string{"berth doctor", "berth host doctor"} {
 		h.Refuses(command, h.company.server, "--mode docker")
 	}
-	h.Sh("berth host install --yes --mode docker; " + startDocker)
+	h.Sh("berth host reconcile; berth host install --yes >/tmp/out; grep 'serves only containers' /tmp/out; " + startDocker)
 	h.Await("berth host doctor")
 }
 

@@ -63,8 +63,7 @@ func (d *doctor) addChanged(level, text string) {
 func (d *doctor) reinstallForOwner() string {
 	if d.r.Wrote(hostdns.WatchUnit) && d.h.Exists(hostdns.WatchDir) {
 		if _, overwritten := install.Overwritten(d.h, d.r); overwritten {
-			return "tell the program that writes " + hostdns.ResolvConfPath + " to leave it alone, then " + reinstall +
-				"; `journalctl -u " + hostdns.WatchName + "` says why the file was not repaired"
+			return "`journalctl -u " + hostdns.WatchName + "` says why the file was not repaired; correct that, then " + reinstall
 		}
 	}
 	if d.r == nil || d.r.Mode == d.f.Owner || d.f.Owner == hostdns.ResolvConfFile {

@@ -66,7 +66,7 @@ func (d *doctor) userRoutes(ctx context.Context) {
 		case slices.ContainsFunc(domains.Shared, contains) && !slices.ContainsFunc(search, contains):
 			// resolved queries berth among others, and no public record can compete.
 		default:
-			d.add(hostdns.Warn, reinstall, "systemd-resolved does not route %s to berth, so this host may miss the containers' names there", domain)
+			d.add(hostdns.Warn, "if this lasts, "+reinstall, "systemd-resolved does not route %s to berth, so this host may miss the containers' names there", domain)
 		}
 	}
 }

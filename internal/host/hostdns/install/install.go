@@ -109,6 +109,7 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 	}
 	f := &facts{Facts: *now}
 	old, noRecord := record.Load(h)
+	openMode := cmp.Or(o.Mode, hostdns.Auto) == hostdns.Auto
 	if old != nil && o.Mode != hostdns.Print {
 		o.inherit(h, old, f)
 		if f, err = beneath(h, old, f); err != nil {
@@ -117,6 +118,9 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 	}
 	if err := o.Fill(h.DNSPort()); err != nil {
 		return nil, err
+	}
+	if openMode && o.Mode == hostdns.ResolvConf && checkNoRace(context.Background(), h, *o) != nil { // Tailscale has come since
+		o.Mode = hostdns.Auto
 	}
 	if o.Mode == hostdns.Auto {
 		o.Mode = f.Owner

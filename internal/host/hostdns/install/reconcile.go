@@ -7,6 +7,7 @@ import (
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/version"
 )
@@ -41,6 +42,10 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 	if err != nil {
 		return err
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { // an earlier fault, such as a VPN's, must not block the update
+		_, err := probe.Lookup(ctx, h, name)
+		return err != nil
+	})
 	return p.applyAndUnlock(ctx, names, unlock)
 }
 
@@ -49,7 +54,7 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 func Outdated(r *record.Record) bool { return r.Release != version.Number() }
 
 func planUpdate(ctx context.Context, h *hostdns.Host, old *record.Record) (*plan, error) {
-	var o Options
+	o := Options{unattended: true}
 	f, err := prepare(h, &o)
 	if err != nil {
 		return nil, err

@@ -154,8 +154,13 @@ func TestReconcile_AFailureChangesNothing(t *testing.T) {
 	testutil.NoError(t, installYes(b, Options{}))
 	hosttest.Hosts["dhclient"](b)
 	before := files(b)
-	b.DNS.Set(func(f *hosttest.FakeDNS) { delete(f.Names, "consul.short.consul") })
-	b.Programs.Reply["getent ahosts"] = func([]string) (string, error) { return "", os.ErrNotExist }
+	getent := b.Programs.Reply["getent ahosts"]
+	b.Programs.Reply["getent ahosts"] = func(argv []string) (string, error) {
+		if b.Exists(hostdns.DhclientHookFile) {
+			return "", os.ErrNotExist
+		}
+		return getent(argv)
+	}
 	b.Settle = time.Millisecond
 	hosttest.WantError(t, Reconcile(t.Context(), b.Host), "the earlier installation stays")
 	sameFiles(t, files(b), before)
@@ -165,4 +170,13 @@ func TestReconcile_AFailureChangesNothing(t *testing.T) {
 	delete(b.Programs.Reply, "systemctl show")
 	hosttest.WantError(t, Reconcile(t.Context(), b.Host), "no agent runs")
 	testutil.Equal(t, strings.Contains(fmt.Sprint(b.Programs.Ran), "systemctl stop"), false)
+}
+
+func TestReconcile_DespiteAnEarlierFault(t *testing.T) {
+	b := hosttest.New(t)
+	testutil.NoError(t, installYes(b, Options{}))
+	hosttest.Hosts["dhclient"](b)
+	b.Programs.Reply["getent ahosts"] = func([]string) (string, error) { return "", os.ErrNotExist }
+	testutil.NoError(t, Reconcile(t.Context(), b.Host))
+	testutil.Equal(t, b.Read(hostdns.DhclientHookFile), dhclientHook)
 }
