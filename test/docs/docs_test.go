@@ -278,8 +278,8 @@ func TestPages_SettingsExist(t *testing.T) {
 	known := map[string]bool{
 		"accepted_payload_size": true, "last_known": true, "group_add": true, "my_app": true, // HAProxy's, a value, Docker's, and a service
 		"net.ipv4.neigh.default.gc_thresh2": true, "gc_thresh3": true, // the kernel's
-		"consul_sd_configs": true,                     // Prometheus's
-		"network_mode":      true, "depends_on": true, // Compose's
+		"consul_sd_configs": true,                                          // Prometheus's
+		"network_mode":      true, "depends_on": true, "enable_ipv6": true, // Compose's
 		"dns_prefer": true, "dns_limit": true, // metadata
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| (`[^|]+)").FindAllSubmatch(settings, -1) {

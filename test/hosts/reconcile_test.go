@@ -50,7 +50,18 @@ func TestReconcile_Upgrade(t *testing.T) {
 		h.Sh(`d=/run/systemd/system/berth-watch.service.d; mkdir $d; printf '[Service]\nExecStartPre=/bin/sh -c "exit 7"\nRestart=no\n' >$d/x.conf`)
 		h.Sh(installPackage + " >/tmp/out 2>&1; cat /tmp/out; grep 'earlier installation stays' /tmp/out")
 		testutil.Equal(l.T, h.Sh(hostSettings), before)
-		h.Await("berth doctor >/tmp/out 2>&1; grep 'zz-berth.*berth host install' /tmp/out")
+		h.Await("berth doctor >/tmp/out 2>&1; grep 'berth host install.*zz-berth' /tmp/out")
+	})
+	l.RunHost(6, "routes outlast an upgrade, and not a rollback", func(l *lab.Lab, h *lab.Host) {
+		h.Sh(fmt.Sprintf(useResolved, l.Address(53), "") + "\n" + installPackage + "; berth init -yes; berth domain add example.org")
+		h.Await("resolvectl domain berth1 | grep example.org")
+		const link, watcher = "cat /sys/class/net/berth1/ifindex", "systemctl show --value -p MainPID berth-watch"
+		index, pid := h.Sh(link), h.Sh(watcher)
+		h.Sh("dpkg -i /shared/berth_*.deb")
+		h.Await(watcher + " | grep -vxe 0 -e " + pid)
+		testutil.Equal(l.T, h.Sh(link), index)
+		h.Sh("dpkg -i /shared/" + testrelease.Sixth + "/berth_*.deb")
+		h.Await("! " + link)
 	})
 	l.RunHost(5, "only the program is replaced", func(l *lab.Lab, h *lab.Host) {
 		h.Sh(releases[testrelease.Sixth] + "; " + withDhclient + "dpkg -x /shared/berth_*.deb /usr/new; mv /usr/new/usr/bin/berth /usr/bin; systemctl restart berth")

@@ -72,6 +72,7 @@ func TestUserDomains_Resolved(t *testing.T) {
 	testutil.Equal(t, h.Sh(addressOf("shop.apps.internal")), h.IP)
 	h.Await("berth doctor | grep '^No problems'")
 
+	h.Sh(`systemd-run -u lookups sh -c 'while sleep 0.02; do getent hosts consul.service.consul. || echo failed; done >/root/lookups'`)
 	h.Sh("berth domain add home.example.com")
 	startNamed(h, "wiki", "wiki.home.example.com,wiki.example.org")
 	h.Await(addressOf("wiki.home.example.com") + " | grep -x " + h.IP)
@@ -84,14 +85,24 @@ func TestUserDomains_Resolved(t *testing.T) {
 		}
 	}
 	h.Await("berth doctor | grep '^No problems'")
-	h.Sh("berth domain add example.org; berth host doctor | grep 'example.org is also a search domain'")
+	h.Sh("berth domain add example.com") // the link's search domain, where its server has a wildcard
+	startNamed(h, "git", "git.example.com")
+	h.Await("resolvectl domain berth1 | grep git.example.com")
+	testutil.Equal(t, h.Sh("for i in $(seq 20); do "+addressOf("git.example.com")+"; done | sort -u"), h.IP)
 	h.Sh("resolvectl domain eth0 lan ~office.corp")
 	startNamed(h, "shop", "shop.lan,shop.office.corp")
 	h.Await(addressOf("shop.lan") + " | grep -x " + h.IP + "; " + addressOf("shop.office.corp") + " | grep -x " + h.IP)
 	startNamed(h, "blog", "blog.lan")
-	testutil.Equal(t, h.Sh(addressOf("blog.lan")), h.IP) // a further name needs no further route
+	testutil.Equal(t, h.Sh(addressOf("blog.lan")), h.IP) // its domain has a route already
 	h.Sh("setpriv --reuid 65534 --regid 65534 --clear-groups berth host install --mode print 2>&1 | grep 'run this as root'")
-	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; resolvectl domain | grep '~home.example.com'")
 	h.Sh("berth domain remove home.example.com")
 	h.Await("resolvectl domain >/tmp/domains; ! grep '~home.example.com' /tmp/domains")
+	testutil.Equal(t, h.Sh("systemctl stop lookups; cut -d' ' -f1 lookups | sort -u"), h.IP)
+
+	for _, fault := range []string{"ip link del berth1", "resolvectl revert berth1", "systemctl restart systemd-resolved"} {
+		h.Sh(fault)
+		h.Await(addressOf("shop.lan") + " | grep -x " + h.IP)
+	}
+	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; grep '~example.org' /etc/systemd/resolved.conf.d/berth.conf")
+	h.Sh("berth host uninstall; ! ip link show berth1")
 }

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/host/hostdns"
 	"berth/internal/host/sockets"
 )
 
@@ -80,7 +81,7 @@ func (r *Reader) Links() ([]Link, error) {
 // ifUp asks the kernel, since resolved keeps the settings of a link that is down.
 func (l indexedLink) ifUp() (Link, bool) {
 	iface, err := net.InterfaceByIndex(l.index)
-	if err != nil || iface.Flags&net.FlagRunning == 0 {
+	if err != nil || iface.Flags&net.FlagRunning == 0 || iface.Name == hostdns.RoutesLink { // that one leads back to berth
 		return Link{}, false
 	}
 	link := Link{Domains: l.domains}

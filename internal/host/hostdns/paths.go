@@ -40,6 +40,9 @@ const (
 	LinkDropIn = "/etc/systemd/system/systemd-resolved.service.d/berth.conf"
 )
 
+// RoutesLink is the link on which the watcher routes the user's names, where berth is resolved's global server.
+const RoutesLink = "berth1"
+
 const (
 	DhclientHookFile = "/etc/dhcp/dhclient-enter-hooks.d/zz-berth"
 	ManagerDropIn    = "/etc/NetworkManager/conf.d/zz-berth.conf"

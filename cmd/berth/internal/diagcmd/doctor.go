@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/hostinit"
+	"berth/cmd/berth/internal/thishost"
 	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/problems"
@@ -71,6 +72,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	case e.Flags.Given("undismiss"):
 		return undismiss(e, c.undismiss)
 	}
+	defer thishost.WarnOfHook(e)
 	all := diagnoseAll(e)
 	if all.err != nil {
 		e.Errorf("Error: %v", all.err)

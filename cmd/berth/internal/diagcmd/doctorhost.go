@@ -22,9 +22,6 @@ func withHostProblems(e *cli.Env, list []problems.Problem, datacenter string, on
 	h, ctx, stop := thishost.Open(e)
 	defer stop()
 	h.OnlyLook = onlyLook
-	if hook := doctor.UnsafeHook(h); hook != "" {
-		e.Errorf("Warning: %s. Run `berth host install` as root, which replaces it.", hook)
-	}
 	findings := doctor.Diagnose(ctx, h, api)
 	if len(findings) == 0 {
 		return list

@@ -165,13 +165,7 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	install := "Run `berth host install` to make berth the resolver, or `berth host doctor` if it should be."
-	if !platform.Linux {
-		install = thishost.PrintAdvice + "."
-	} else if r, _ := record.Load(new(hostdns.Host)); r != nil && r.Mode == hostdns.Resolved {
-		install = "systemd-resolved gets a new domain within 10 s. If this lasts, run `berth host doctor`, " +
-			"and see docs/host-dns.md#your-domains-under-systemd-resolved."
-	}
+	install := resolverAdvice()
 	got, err := Surroundings.Lookup(ctx, name)
 	var foreign ForeignResolverError
 	expected := func(a string) bool { return slices.Contains(host.A, a) }
@@ -186,4 +180,19 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 		return fmt.Sprintf("On this host %s resolves to %s, which is not berth's response. %s", name, got[0], install)
 	}
 	return ""
+}
+
+// resolverAdvice says how this host's programs get a name that berth has.
+func resolverAdvice() string {
+	const page = "docs/host-dns.md#your-domains-under-systemd-resolved"
+	switch r, _ := record.Load(new(hostdns.Host)); {
+	case !platform.Linux:
+		return thishost.PrintAdvice + "."
+	case r.Wrote(hostdns.LinkUnit):
+		return "With --link, systemd-resolved sends only " + r.Domain + " to berth. For other domains see " + page +
+			", and for that one run `berth host doctor`."
+	case r.Wrote(hostdns.WatchUnit) && r.Mode == hostdns.Resolved:
+		return "systemd-resolved gets a new name within 10 s. If this lasts, see `berth host doctor` and `journalctl -u berth-watch`."
+	}
+	return "Run `berth host install` to make berth the resolver, or `berth host doctor` if it should be."
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/thishost"
 	"berth/daemon"
 	"berth/internal/backoff"
 	"berth/internal/client"
@@ -108,6 +109,7 @@ func (*hostReconcile) Run(e *cli.Env, args []string) int {
 		if h.EUID() != 0 {
 			return errors.New("this command changes files of the system and needs root")
 		}
+		defer thishost.WarnOfHook(e)
 		h.Details = io.Discard
 		if err := install.Reconcile(ctx, h); err != nil && !errors.Is(err, hostdns.ErrNotInstalled) {
 			return fmt.Errorf("this host's resolver settings were not updated: %w\nCorrect that, and run `berth host install`", err)

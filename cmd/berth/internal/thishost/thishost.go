@@ -11,6 +11,7 @@ import (
 
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/doctor"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
 )
@@ -63,4 +64,11 @@ func localInstances(ctx context.Context, e *cli.Env) (advertised netip.Addr, ins
 		}
 	}
 	return advertised, instances
+}
+
+// WarnOfHook asks for the step that replaces an unsafe hook. Names resolve all the same, so no exit status changes.
+func WarnOfHook(e *cli.Env) {
+	if hook := doctor.UnsafeHook(new(hostdns.Host)); hook != "" {
+		e.Errorf("Warning: one step is left on this host. Run `berth host install` as root: %s.", hook)
+	}
 }

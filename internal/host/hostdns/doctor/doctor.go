@@ -139,6 +139,9 @@ func (d *doctor) isBlind() bool { return d.view == inAgent && probe.IsBlind(d.h)
 // findings of those that ctx has cut short.
 func (d *doctor) examineAll(ctx context.Context) []hostdns.Finding {
 	wanted := slices.DeleteFunc(slices.Clone(examinations), func(e examination) bool { return e.views&d.view == 0 })
+	if d.r != nil && d.r.Phase == record.PhaseApplying { // the others would take its plan for the state of the host
+		wanted = examinations[:1]
+	}
 	return slices.Concat(hostdns.InParallel(wanted, func(e examination) []hostdns.Finding {
 		own := *d
 		e.run(&own, ctx)

@@ -32,9 +32,12 @@ func (d *doctor) record() {
 		d.add(hostdns.Bad, seeMessage, "%v", d.noRecord)
 		return
 	case r.Phase == record.PhaseApplying:
-		d.add(hostdns.Bad, reinstall+"; or berth host uninstall", "an installation of mode %s did not finish", r.Mode)
+		d.add(hostdns.Bad, reinstall+"; or berth host uninstall", "an installation of mode %s did not finish, or its removal did not", r.Mode)
+		return
 	case r.Phase == record.PhaseWaiting && d.h.Time().After(r.ConfirmBy):
 		d.add(hostdns.Bad, "berth host uninstall", "an installation was not confirmed in time and not undone: its process was killed")
+	case r.Phase == record.PhaseWaiting:
+		d.note("berth host confirm", "the installation will be undone unless you confirm it")
 	default:
 		d.add(hostdns.Fine, "", "installed in mode %s, berth at %s", r.Mode, r.Address)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // UnsafeHook describes a hook of a release up to 0.4.0 that is still on this host, or is "". Those open files in the agent's
-// directory as root, where later ones only rename a file to there. Names resolve all the same, so this is no problem.
+// directory as root, where later ones only rename a file to there.
 func UnsafeHook(h *hostdns.Host) string {
 	for _, name := range []string{hostdns.DhclientHookFile, hostdns.UpdateDir + "/berth", hostdns.OpenresolvHook} {
 		text, _ := os.ReadFile(h.Path(name)) // most hosts have none

@@ -13,6 +13,7 @@ import (
 	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/routes"
 	"berth/internal/host/resolvconf"
 )
 
@@ -52,12 +53,14 @@ func (d *doctor) userRoutes(ctx context.Context) {
 		return
 	}
 	search := resolvconf.Read(d.h.Path(hostdns.ResolvedReal)).Domains()
+	watched := routes.Current(ctx, d.h)
 	for _, domain := range d.h.AddedDomains(ctx) {
 		contains := func(parent string) bool { return strings.HasSuffix("."+domain, "."+parent) }
 		switch {
 		case d.r.Wrote(hostdns.LinkUnit):
 			d.note("see docs/host-dns.md#your-domains-under-systemd-resolved",
 				"with the link %s, this host has berth's names in %s only if its DNS server forwards them", hostdns.LinkName, domain)
+		case slices.Contains(watched, domain):
 		case slices.Contains(install.RoutedDomains(d.r), domain):
 			if slices.Contains(search, domain) {
 				d.note("use a subdomain for the containers", "%s is also a search domain: if your DNS server has a wildcard there, "+

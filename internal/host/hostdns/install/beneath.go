@@ -69,6 +69,10 @@ func withoutBerth(h *hostdns.Host, r *record.Record, edited resolvconf.File) res
 	s.Search, s.Comments = hostdns.WithoutOwn(s.Search, r.Domain), othersComments(s)
 	if slices.Equal(s.Options, written.Options) {
 		s.Options = before.Options
+	} else {
+		s.Options = slices.DeleteFunc(slices.Clone(s.Options), func(option string) bool {
+			return slices.Contains(written.Options, option) && !slices.Contains(before.Options, option)
+		})
 	}
 	s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), r.IsBerth)
 	switch {

@@ -155,7 +155,6 @@ func (p *plan) record(names []string) *record.Record {
 		r.DockerReplaced = []string{hostdns.OwnAddr.String()}
 	}
 	if old := p.f.old; old != nil {
-		r.AddedDomains = old.AddedDomains
 		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
 		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated
 		r.Installed, r.DockerUpdated, r.DockerReplaced = old.Installed, old.DockerUpdated, old.DockerReplaced
@@ -194,14 +193,8 @@ func (p *plan) applyAndUnlock(ctx context.Context, names []string, unlock func()
 	err := p.transact(r, func() error {
 		retired.files()
 		r.Changes = p.changes
-		if err := p.change(ctx); err != nil {
-			return err
-		}
-		retired.commands(ctx)
-		if retired.r.Wrote(hostdns.UpdateDir + "/berth") { // only now is berth's record gone
-			if err := tailscale.Reload(ctx, h); err != nil {
-				return err
-			}
+		if err := p.change(ctx, retired.r.Changes); err != nil {
+			return cmp.Or(context.Cause(ctx), err) // an interruption kills the running program
 		}
 		return p.test(ctx, names)
 	})
@@ -234,8 +227,20 @@ func (p *plan) test(ctx context.Context, names []string) error {
 	return p.compare(ctx)
 }
 
-// change makes the changes in order.
-func (p *plan) change(ctx context.Context) error {
+// change makes the changes, then runs the commands that undo those of retired, and tells Tailscale.
+func (p *plan) change(ctx context.Context, retired []record.Change) error {
+	if err := p.makeChanges(ctx); err != nil {
+		return err
+	}
+	(&removal{h: p.h, r: &record.Record{Changes: retired}}).commands(ctx)
+	if p.o.Mode == hostdns.Docker && (p.f.old == nil || p.f.old.Mode == hostdns.Docker) {
+		return nil
+	}
+	return tailscale.Reload(ctx, p.h)
+}
+
+// makeChanges saves the upstreams, and makes the changes in order.
+func (p *plan) makeChanges(ctx context.Context) error {
 	h := p.h
 	if p.upstreams.Kind != "" {
 		if err := record.SaveUpstreams(h, p.upstreams); err != nil {
@@ -245,7 +250,7 @@ func (p *plan) change(ctx context.Context) error {
 		tellAgent(ctx, h, h.DNSPort())
 	}
 	for _, c := range p.changes {
-		if c.Path == "" {
+		if c.Path == "" && !c.Spared {
 			err := runStep(ctx, h, c)
 			if err != nil && !c.Lenient {
 				return err
@@ -264,10 +269,7 @@ func (p *plan) change(ctx context.Context) error {
 			return fmt.Errorf("write %s: %w", c.Path, err)
 		}
 	}
-	if p.o.Mode == hostdns.Docker && (p.f.old == nil || p.f.old.Mode == hostdns.Docker) {
-		return nil
-	}
-	return tailscale.Reload(ctx, h)
+	return nil
 }
 
 // runStep runs the program of a change, which an earlier installation may have run already.

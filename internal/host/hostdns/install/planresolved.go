@@ -1,8 +1,6 @@
 package install
 
 import (
-	"context"
-	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -22,10 +20,7 @@ func (p *plan) systemdResolved() error {
 	if o.Search != hostdns.None {
 		domains = o.searchDomain() + " " + domains
 	}
-	server := o.Address.Addr().String()
-	if o.Address.Port() != 53 {
-		server = o.Address.String()
-	}
+	server := routes.Server(o.Address)
 	data, err := os.ReadFile(p.h.Path(hostdns.ResolvedReal))
 	present := resolvconf.Parse(data)
 	routingOnly := func(domain string) bool { return strings.HasPrefix(domain, "~") }
@@ -76,47 +71,16 @@ func (p *plan) userRoutes() string {
 	if !p.o.AllUserDomains {
 		list = slices.Concat(list, RoutedDomains(p.f.old))
 	}
-	if served, err := routes.Read(p.h); err == nil && p.o.unit != nil {
-		list = served.Next(list, nil, routes.OfLinks(context.Background(), p.h))
-	}
-	return routesText(list)
-}
-
-func routesText(list []string) string {
 	if len(list) == 0 {
 		return ""
 	}
 	return userRoutesHead + "~" + strings.Join(slices.Compact(slices.Sorted(slices.Values(list))), " ~") + "\n"
 }
 
-// Route makes resolved send to berth what the agent serves now. The caller holds the lock of r, which has the drop-in.
-func Route(ctx context.Context, h *hostdns.Host, r *record.Record, served routes.Served) error {
-	c, next := r.Change(hostdns.ResolvedDropIn), *r
-	next.AddedDomains = served.Domains
-	list := served.Next(RoutedDomains(r), r.AddedDomains, routes.OfLinks(ctx, h))
-	if slices.Equal(list, RoutedDomains(r)) {
-		if slices.Equal(next.AddedDomains, r.AddedDomains) {
-			return nil
-		}
-		return record.Save(h, &next)
-	}
-	if pending(h, c) {
-		return errors.New(c.Path + " was changed by hand; `berth host install` writes it again")
-	}
-	head, _, _ := strings.Cut(string(c.After.Data), userRoutesHead)
-	p := &plan{h: h, f: &facts{old: r}}
-	if err := p.write(c.Path, head+routesText(list), hostfile.ModeFile); err != nil {
-		return err
-	}
-	p.run(record.RestartResolved)
-	h.Printf("Restarting systemd-resolved, to route these domains to berth: %v\n", list)
-	return p.amend(ctx, next)
-}
-
 // RoutedDomains returns the user's domains that an installation has made systemd-resolved send to berth. r may be nil.
 func RoutedDomains(r *record.Record) []string {
-	_, list, _ := strings.Cut(string(r.Change(hostdns.ResolvedDropIn).After.Data), userRoutesHead)
-	return strings.Fields(strings.ReplaceAll(list, "~", ""))
+	_, routes, _ := strings.Cut(string(r.Change(hostdns.ResolvedDropIn).After.Data), userRoutesHead)
+	return strings.Fields(strings.ReplaceAll(routes, "~", ""))
 }
 
 // searchedRoutes send a catalog name with a search domain behind it to berth, which denies it. resolved would ask the link

@@ -70,6 +70,11 @@ func planUpdate(ctx context.Context, h *hostdns.Host, old *record.Record) (*plan
 		return nil, err
 	}
 	p.changes = merged(p.changes, spared(edited))
+	planned := record.Record{Changes: p.changes}
+	same := !pending(h, planned.Change(hostdns.ResolvedDropIn)) && !pending(h, planned.Change(hostdns.TrustAnchorFile))
+	if same && planned.Wrote(hostdns.ResolvedDropIn) && old.Phase == record.PhaseInstalled { // lookups fail while resolved restarts
+		p.changes = merged(p.changes, []record.Change{{Step: record.RestartResolved, Spared: true}})
+	}
 	if !p.newUpstreams() {
 		p.upstreams = hostfile.Entry{}
 	}
@@ -107,5 +112,5 @@ func merged(changes, update []record.Change) []record.Change {
 // amend makes the plan's changes without a test, and adds them to the record r, which is otherwise kept.
 func (p *plan) amend(ctx context.Context, r record.Record) error {
 	r.Changes = merged(spared(r.Changes), p.changes)
-	return p.transact(&r, func() error { return p.change(ctx) })
+	return p.transact(&r, func() error { return p.change(ctx, nil) })
 }

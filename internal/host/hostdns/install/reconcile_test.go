@@ -113,7 +113,7 @@ func TestResume_FromTheFixture(t *testing.T) {
 	b := hosttest.InstalledBy(t, "rollback")
 	r, err = Resume(b.Host)
 	testutil.NoError(t, err)
-	testutil.Equal(t, fmt.Sprintf("%s %s %v", r.Phase, r.Release, r.AddedDomains), "installed 0.6.0 [example.com]")
+	testutil.Equal(t, r.Phase+" "+r.Release, "installed 0.6.0")
 	hosttest.Contains(t, b.Read(hostdns.ResolvConfPath), "search short.consul corp.example")
 }
 
@@ -179,4 +179,35 @@ func TestReconcile_DespiteAnEarlierFault(t *testing.T) {
 	b.Programs.Reply["getent ahosts"] = func([]string) (string, error) { return "", os.ErrNotExist }
 	testutil.NoError(t, Reconcile(t.Context(), b.Host))
 	testutil.Equal(t, b.Read(hostdns.DhclientHookFile), dhclientHook)
+}
+
+func TestPlanUpdate_RestartsResolvedOnlyForItsOwnFiles(t *testing.T) {
+	b := hosttest.New(t)
+	hosttest.HostResolved(b)
+	applyPlan(t, b, Options{})
+	hosttest.UnderSystemd(b)
+	r, _ := record.Load(b.Host)
+	p, err := planUpdate(t.Context(), b.Host, r)
+	testutil.NoError(t, err)
+	testutil.NoError(t, p.apply(t.Context(), nil))
+	testutil.Equal(t, strings.Count(fmt.Sprint(b.Programs.Ran), "restart systemd-resolved"), 2) // it gets berth's own address
+
+	b.Programs.Reply["systemctl show"] = func([]string) (string, error) {
+		return "ExecStart={ path=/opt/berth ; }\nActiveState=active\n", nil
+	}
+	r, _ = record.Load(b.Host)
+	p, err = planUpdate(t.Context(), b.Host, r)
+	testutil.NoError(t, err)
+	testutil.NoError(t, p.apply(t.Context(), nil))
+	hosttest.Contains(t, b.Read(hostdns.WatchUnit), "/opt/berth")
+	testutil.Equal(t, strings.Count(fmt.Sprint(b.Programs.Ran), "restart systemd-resolved"), 2)
+}
+
+func TestReconcile_BerthsOptionsDoNotBecomeTheHosts(t *testing.T) {
+	b := hosttest.New(t)
+	testutil.NoError(t, installYes(b, Options{}))
+	b.Write(hostdns.ResolvConfPath, b.Read(hostdns.ResolvConfPath)+"options ndots:2\n")
+	testutil.NoError(t, Reconcile(t.Context(), b.Host))
+	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
+	hosttest.Contains(t, b.Read(hostdns.ResolvConfPath), "options edns0 ndots:2\n")
 }

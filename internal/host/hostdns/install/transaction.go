@@ -10,7 +10,6 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/record"
-	"berth/internal/host/hostdns/tailscale"
 )
 
 // Whoever changes an installation holds record.Lock, and first saves the way back in the record. So whoever gets the lock
@@ -93,14 +92,12 @@ func rollBack(h *hostdns.Host, r *record.Record, cause error) error {
 	if earlier == nil {
 		return undoFirst(ctx, h, r, cause)
 	}
-	back := &plan{h: h, o: Options{Mode: earlier.Mode}, f: &facts{old: r}, changes: r.Rollback.Changes, upstreams: r.Rollback.Upstreams}
-	err := back.change(ctx)
-	if !anyPending(h, back.changes) || err == nil {
+	files := &plan{h: h, changes: (&record.Record{Changes: r.Rollback.Changes}).Files(), upstreams: r.Rollback.Upstreams}
+	err := files.makeChanges(ctx)
+	if err == nil { // new units stop before systemd forgets them
 		(&removal{h: h, r: &record.Record{Changes: without(r.Changes, earlier.Changes)}}).commands(ctx)
-		if r.Mode != earlier.Mode { // those commands may have removed berth's record for resolvconf
-			err = errors.Join(err, tailscale.Reload(ctx, h))
-		}
-		err = errors.Join(err, record.Save(h, earlier))
+		steps := &plan{h: h, o: Options{Mode: earlier.Mode}, f: &facts{old: r}, changes: r.Rollback.Changes}
+		err = errors.Join(steps.change(ctx, nil), record.Save(h, earlier))
 	}
 	if err != nil {
 		return fmt.Errorf("%w, and %w: %w", cause, ErrIncomplete, err)
@@ -139,7 +136,7 @@ func Resume(h *hostdns.Host) (*record.Record, error) {
 			return nil, err
 		}
 	}
-	if err := rollBack(h, r, errors.New("a command was interrupted")); !errors.Is(err, hostdns.ErrRolledBack) {
+	if err := rollBack(h, r, errors.New("an install or uninstall has not finished")); !errors.Is(err, hostdns.ErrRolledBack) {
 		return nil, err
 	}
 	return record.Load(h)

@@ -12,6 +12,7 @@ import (
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/routes"
 	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/resolvconf"
 )
@@ -127,6 +128,9 @@ func (u *removal) asksBerth() bool {
 // run undoes the changes in reverse order, files before programs. left are the files that were not restored.
 func (u *removal) run(ctx context.Context) (left []string) {
 	left = u.files()
+	if err := routes.Remove(ctx, u.h); err != nil {
+		u.h.Printf("  %v\n", err)
+	}
 	u.commands(ctx)
 	if u.r.Mode != hostdns.Docker {
 		if err := tailscale.Reload(ctx, u.h); err != nil {

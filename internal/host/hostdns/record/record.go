@@ -49,8 +49,6 @@ type Record struct {
 
 	// Release has planned the installation last. It is empty up to 0.5.0.
 	Release string `json:"release,omitempty"`
-	// AddedDomains are those of `berth domain` when the watcher last routed them, so that it can tell a removal.
-	AddedDomains []string `json:"added_domains,omitempty"`
 	// Rollback is set while a change is unfinished, except by releases up to 0.5.0.
 	Rollback *Rollback `json:"rollback,omitempty"`
 }

@@ -11,50 +11,31 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-func TestNext(t *testing.T) {
-	for name, c := range map[string]struct{ domains, hosts, routed, added, links, want string }{
-		"added":                     {domains: "example.com", hosts: "a.b.example.com", want: "example.com"},
-		"removed":                   {routed: "example.com x.example.com lan", added: "example.com", want: "lan"},
-		"search domain":             {hosts: "shop.lan *.apps.lan", links: "lan", want: "apps.lan lan"},
-		"nobody competes":           {hosts: "shop.lan", links: "an corp"},
-		"a link takes all":          {hosts: "shop.lan", links: ".", want: "shop.lan"},
-		"below a VPN's domain":      {hosts: "shop.office.corp", links: "corp", want: "corp"},
-		"a link's domain is longer": {domains: "example.com", hosts: "a.x.example.com", links: "x.example.com", want: "example.com x.example.com"},
-		"gateway":                   {hosts: "*.apps.example.org", want: "apps.example.org"},
-		"gateway below a link's":    {hosts: "*.apps.example.org", links: "example.org", want: "apps.example.org"},
-		"the container has stopped": {routed: "lan", want: "lan"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			list := strings.Fields
-			s := Served{list(c.domains), list(c.hosts)}
-			got := s.Next(list(c.routed), list(c.added), list(c.links))
-			testutil.Equal(t, strings.Join(got, " "), c.want)
-			testutil.Equal(t, s.Next(got, s.Domains, list(c.links)), got)
-		})
-	}
+func TestRoutes(t *testing.T) {
+	s := served{[]string{"example.com"}, []string{"*.apps.internal.", "a.example.com.", "shop.lan."}}
+	testutil.Equal(t, strings.Join(s.routes([]string{"an", "lan", "corp"}), " "), "a.example.com apps.internal example.com lan shop.lan")
 }
 
-func TestNext_IsBoundedAndComesToRest(t *testing.T) {
-	var s Served
+func TestRoutes_AtTheLimitEachNameStillHasOne(t *testing.T) {
+	var s served
 	for i := range 2 * Max {
-		s.Hosts = append(s.Hosts, fmt.Sprintf("a.d%d.example", i))
+		s.Hosts = append(s.Hosts, fmt.Sprintf("a%d.lan.", i))
 	}
-	got := s.Next([]string{"old.example"}, nil, nil)
-	testutil.Equal(t, len(got), Max)
-	testutil.Equal(t, s.Next(got, nil, nil), got)
+	s.Hosts = append(s.Hosts, "z.example.org.")
+	testutil.Equal(t, s.routes([]string{"lan"})[Max-2:], []string{"lan", "z.example.org"})
 }
 
-func TestRead_TrustsNothing(t *testing.T) {
+func TestWanted_TrustsNothing(t *testing.T) {
 	b := hosttest.New(t)
-	b.Write(hostdns.StandbyRules, `{"Domains": ["a\nDNS=10.6.6.6", ".", "", "a b", "~x", "ok.example"], "Hosts": ["x.a\nDNS=b.", ".", "a..", "*."]}`)
-	s, err := Read(b.Host)
+	b.Write(hostdns.StandbyRules, `{"Domains": ["a\nb", ".", "", "a b", "~x", "--help", "ok.example"], "Hosts": [".", "a..", "*."]}`)
+	got, err := Wanted(b.Host)
 	testutil.NoError(t, err)
-	testutil.Equal(t, s.Next(nil, nil, []string{"."}), []string{"ok.example"})
+	testutil.Equal(t, got, []string{"ok.example"})
 
 	b.Write("/secret", `{"Domains": ["secret"]}`)
 	b.Link(hostdns.StandbyRules, b.Path("/secret"))
-	hosttest.WantError(t, hosttest.ErrorOf(Read(b.Host)))
+	hosttest.WantError(t, hosttest.ErrorOf(Wanted(b.Host)))
 	b.Remove(hostdns.StandbyRules)
 	testutil.NoError(t, syscall.Mkfifo(b.Path(hostdns.StandbyRules), 0o600))
-	hosttest.WantError(t, hosttest.ErrorOf(Read(b.Host)))
+	hosttest.WantError(t, hosttest.ErrorOf(Wanted(b.Host)))
 }

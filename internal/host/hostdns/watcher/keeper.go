@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
@@ -19,12 +20,8 @@ import (
 	"berth/internal/host/resolvconf"
 )
 
-const (
-	// updateDelay lets a boot start the agent, and a package make the update itself.
-	updateDelay = 30 * time.Second
-	// routePause keeps the restarts of resolved below systemd's limit of five in 10 s.
-	routePause = 4 * time.Second
-)
+// updateDelay lets a boot start the agent, and a package make the update itself.
+const updateDelay = 30 * time.Second
 
 // keeper brings the host in line with its record.
 type keeper struct {
@@ -42,8 +39,9 @@ type keeper struct {
 type task struct {
 	failure string // for the log
 	due     time.Time
-	// pauses follow the failures that have changed something. Each such attempt may restart services.
-	pauses backoff.Backoff
+	pauses  backoff.Backoff
+	// urgent work pauses only after a failure that has changed something, since each such attempt may restart services.
+	urgent bool
 }
 
 func newKeeper(h *hostdns.Host, log *slog.Logger) *keeper {
@@ -52,9 +50,9 @@ func newKeeper(h *hostdns.Host, log *slog.Logger) *keeper {
 	pauses := backoff.Backoff{Min: 15 * time.Second, Max: 5 * time.Minute}
 	return &keeper{
 		h: &own, log: log,
-		resume: task{failure: "resolv.conf is not watched", pauses: pauses},
-		adopt:  task{failure: "repairing resolv.conf failed", pauses: pauses},
-		route:  task{failure: "routing your domains failed", pauses: pauses},
+		resume: task{failure: "resolv.conf is not watched", pauses: pauses, urgent: true},
+		adopt:  task{failure: "repairing resolv.conf failed", pauses: pauses, urgent: true},
+		route:  task{failure: "routing your domains failed", pauses: backoff.Backoff{Min: time.Second, Max: time.Minute}},
 		update: task{failure: "updating the installation failed", due: h.Time().Add(updateDelay),
 			pauses: backoff.Backoff{Min: updateDelay, Max: 24 * time.Hour}},
 	}
@@ -72,7 +70,7 @@ func (k *keeper) try(t *task, work func() error) {
 	}
 	k.report(slog.LevelWarn, t.failure+", trying again: run `berth doctor` if this lasts", "err", err)
 	pause := poll / 2 // its temporary files must not wake the watcher at once
-	if t == &k.update || errors.Is(err, hostdns.ErrRolledBack) || errors.Is(err, install.ErrIncomplete) {
+	if !t.urgent || errors.Is(err, hostdns.ErrRolledBack) || errors.Is(err, install.ErrIncomplete) {
 		pause = t.pauses.Next()
 	}
 	t.due = k.h.Time().Add(pause)
@@ -100,8 +98,8 @@ func (k *keeper) look(ctx context.Context) {
 	} else {
 		k.fight.intact()
 		k.incomplete = time.Time{}
-		k.try(&k.route, func() error { return k.keepRoutes(toTheEnd, r) })
 	}
+	k.try(&k.route, func() error { return k.keepRoutes(toTheEnd, r) })
 	unlock()
 	if install.Outdated(r) {
 		k.try(&k.update, func() error { return install.Reconcile(ctx, k.h) })
@@ -136,32 +134,31 @@ func (k *keeper) repair(ctx context.Context, r *record.Record, conf resolvconf.F
 	return nil
 }
 
-// keepRoutes follows the agent's names and the links' domains under systemd-resolved.
+// keepRoutes follows the agent's names. With --link, berth forwards to resolved, which would send routed names back.
 func (k *keeper) keepRoutes(ctx context.Context, r *record.Record) error {
-	if r.Phase != record.PhaseInstalled || r.Mode != hostdns.Resolved || !r.Wrote(hostdns.ResolvedDropIn) {
-		return nil
+	at, err := netip.ParseAddrPort(r.Address)
+	if err != nil || r.Mode != hostdns.Resolved || r.Wrote(hostdns.LinkUnit) {
+		k.routedAt = ""
+		return routes.Remove(ctx, k.h)
 	}
 	inputs := routeInputs(k.h)
 	if inputs == "" || inputs == k.routedAt {
 		return nil
 	}
-	served, err := routes.Read(k.h)
-	if err != nil {
-		return err
+	wanted, err := routes.Wanted(k.h)
+	if err == nil {
+		err = routes.Set(ctx, k.h, at, wanted)
 	}
-	if err := install.Route(ctx, k.h, r, served); err != nil {
-		return err
+	if err == nil {
+		k.routedAt = inputs
 	}
-	if k.routedAt = inputs; routeInputs(k.h) != inputs {
-		k.route.due = k.h.Time().Add(routePause)
-	}
-	return nil
+	return err
 }
 
 // routeInputs returns a text that changes with all that the routes depend on, or "" if a part is missing. resolved
 // writes to its directory whenever a link's domains change.
 func routeInputs(h *hostdns.Host) (text string) {
-	for _, name := range []string{hostdns.StandbyRules, hostdns.ResolvedDropIn, filepath.Dir(hostdns.ResolvedReal)} {
+	for _, name := range []string{hostdns.StandbyRules, filepath.Dir(hostdns.ResolvedReal)} {
 		st, err := os.Lstat(h.Path(name))
 		if err != nil {
 			return ""

@@ -61,24 +61,20 @@ func TestKeeper_GivesALaterDHCPClientItsHook(t *testing.T) {
 
 func TestKeeper_Routes(t *testing.T) {
 	w := newWatched(t, hosttest.HostResolved, install.Options{})
-	w.Programs.Reply["resolvectl domain"] = func([]string) (string, error) { return "Global: ~corp\nLink 2 (eth0): ~lan\n", nil }
-	for _, step := range [][2]string{
-		{`{"Domains": ["example.com"]}`, "[example.com] 1"},
-		{`{"Domains": ["example.com"], "Hosts": ["shop.lan.", "a.corp."]}`, "[example.com lan] 1"},
-		{`{"Domains": ["example.com"], "Hosts": ["blog.lan."]}`, "[example.com lan] 0"},
-		{`{"Domains": [`, "[example.com lan] 0"},
-		{`{}`, "[lan] 1"},
-	} {
+	ran := func(rules string) string {
 		w.Programs.Ran = nil
-		w.Write(hostdns.StandbyRules, step[0])
-		w.pass(routePause)
-		w.pass(routePause)
-		testutil.Equal(t, fmt.Sprint(install.RoutedDomains(w.record()), strings.Count(fmt.Sprint(w.Programs.Ran), "systemctl")), step[1])
-		testutil.Equal(t, len(record.Differences(w.Host, w.record())), 0)
+		w.Write(hostdns.StandbyRules, rules)
+		w.pass(time.Hour)
+		return fmt.Sprint(w.Programs.Ran)
 	}
+	testutil.Equal(t, ran(`{}`), "[]")
+	hosttest.Contains(t, ran(`{"Hosts": ["shop.lan."]}`), "ip link add berth1", "resolvectl domain berth1 ~shop.lan")
+	w.Write("/sys/class/net/berth1", "")
 	w.Programs.Ran = nil
 	w.pass(poll)
 	testutil.Equal(t, len(w.Programs.Ran), 0)
-	w.uninstall()
-	w.Gone(hostdns.ResolvedDropIn)
+	testutil.Equal(t, ran(`{"Hosts": [`), "[]")
+	w.Programs.Reply["systemctl is-active"] = func([]string) (string, error) { return "", errors.New("inactive") }
+	testutil.Equal(t, ran(`{"Domains": ["example.com"]}`), "[systemctl is-active systemd-resolved]")
+	testutil.Equal(t, ran(`{}`), "[ip link del berth1]")
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"berth/internal/backoff"
@@ -14,6 +15,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/routes"
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
 	"berth/internal/text/plain"
@@ -43,6 +45,7 @@ func Run(ctx context.Context, h *hostdns.Host, program string, log *slog.Logger)
 		Look: func() {
 			if now, err := os.Stat(program); err == nil && !os.SameFile(now, started) {
 				log.Info("ending, because berth was replaced", "program", program)
+				handOver(ctx, h, program)
 				cancel()
 				return
 			}
@@ -52,6 +55,13 @@ func Run(ctx context.Context, h *hostdns.Host, program string, log *slog.Logger)
 	}.Run(ctx)
 	if !h.Exists(hostdns.WatchUnit) { // the watcher has removed its own unit, and systemd has forgotten the directory
 		_ = os.Remove(h.Path(hostdns.WatchDir))
+	}
+}
+
+// handOver leaves the routes to the next watcher, unless that is of a release which would never remove them.
+func handOver(ctx context.Context, h *hostdns.Host, program string) {
+	if help, _ := h.Runner().Run(ctx, "", program, "host", "reconcile", "-help"); !strings.Contains(help, "host reconcile") {
+		_ = routes.Remove(ctx, h) // a reboot does so too
 	}
 }
 
