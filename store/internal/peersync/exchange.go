@@ -109,6 +109,7 @@ type Exchange struct {
 	mu      sync.Mutex
 	sources map[string]*source          // by lower-case node name; this host is among them
 	base    atomic.Pointer[state.Store] // the replica that they have been compared with
+	cluster string                      // whose replica that is
 	version atomic.Uint64               // of their contents; 0: none has any
 	serial  uint64                      // the last version
 	overlay atomic.Pointer[overlay]

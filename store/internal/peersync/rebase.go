@@ -1,6 +1,7 @@
 package peersync
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -14,12 +15,19 @@ import (
 // former rows count as the host's last report. It needs the lock.
 func (x *Exchange) rebase() {
 	former, replica := x.base.Load(), x.cfg.Replica.State()
+	cluster := x.cfg.Directory.Home.ID()
+	x.cluster = cmp.Or(x.cluster, cluster)
 	if former == replica || former == x.cfg.Former && replica.Index() == 0 { // a server has yet to read its log
 		return
 	}
 	before, now, kept := former.Read(), replica.Read(), false
+	// The indexes of two clusters do not tell which rows are older, so the hosts that can be asked decide.
+	incomparable := cluster != x.cluster && x.Possible()
+	x.cluster = cluster
 	for _, n := range x.owned(before, now) {
-		if !now.Undoes(before, n.Name) {
+		m := x.peers.members()[strings.ToLower(n.Name)]
+		ask := incomparable && m.Status == berth.MemberAlive && TakesPart(m)
+		if !ask && !now.Undoes(before, n.Name) {
 			continue
 		}
 		s := x.source(n)
