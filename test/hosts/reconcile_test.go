@@ -54,8 +54,8 @@ func TestReconcile_Upgrade(t *testing.T) {
 	})
 	l.RunHost(6, "routes outlast an upgrade, and not a rollback", func(l *lab.Lab, h *lab.Host) {
 		h.Sh(fmt.Sprintf(useResolved, l.Address(53), "") + "\n" + installPackage + "; berth init -yes; berth domain add example.org")
-		h.Await("resolvectl domain berth1 | grep example.org")
-		const link, watcher = "cat /sys/class/net/berth1/ifindex", "systemctl show --value -p MainPID berth-watch"
+		h.Await("resolvectl domain veth-berth | grep example.org")
+		const link, watcher = "cat /sys/class/net/veth-berth/ifindex", "systemctl show --value -p MainPID berth-watch"
 		index, pid := h.Sh(link), h.Sh(watcher)
 		h.Sh("dpkg -i /shared/berth_*.deb")
 		h.Await(watcher + " | grep -vxe 0 -e " + pid)

@@ -87,7 +87,7 @@ func TestUserDomains_Resolved(t *testing.T) {
 	h.Await("berth doctor | grep '^No problems'")
 	h.Sh("berth domain add example.com") // the link's search domain, where its server has a wildcard
 	startNamed(h, "git", "git.example.com")
-	h.Await("resolvectl domain berth1 | grep git.example.com")
+	h.Await("resolvectl domain veth-berth | grep git.example.com")
 	testutil.Equal(t, h.Sh("for i in $(seq 20); do "+addressOf("git.example.com")+"; done | sort -u"), h.IP)
 	h.Sh("resolvectl domain eth0 lan ~office.corp")
 	startNamed(h, "shop", "shop.lan,shop.office.corp")
@@ -99,10 +99,10 @@ func TestUserDomains_Resolved(t *testing.T) {
 	h.Await("resolvectl domain >/tmp/domains; ! grep '~home.example.com' /tmp/domains")
 	testutil.Equal(t, h.Sh("systemctl stop lookups; cut -d' ' -f1 lookups | sort -u"), h.IP)
 
-	for _, fault := range []string{"ip link del berth1", "resolvectl revert berth1", "systemctl restart systemd-resolved"} {
+	for _, fault := range []string{"ip link del veth-berth", "resolvectl revert veth-berth", "systemctl restart systemd-resolved"} {
 		h.Sh(fault)
 		h.Await(addressOf("shop.lan") + " | grep -x " + h.IP)
 	}
 	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; grep '~example.org' /etc/systemd/resolved.conf.d/berth.conf")
-	h.Sh("berth host uninstall; ! ip link show berth1")
+	h.Sh("berth host uninstall; ! ip link show veth-berth")
 }

@@ -41,7 +41,8 @@ const (
 )
 
 // RoutesLink is the link on which the watcher routes the user's names, where berth is resolved's global server.
-const RoutesLink = "berth1"
+// On a Docker host, network managers have to leave names with that beginning alone.
+const RoutesLink = "veth-berth"
 
 const (
 	DhclientHookFile = "/etc/dhcp/dhclient-enter-hooks.d/zz-berth"

@@ -174,6 +174,7 @@ func (c *hostInstall) install(e *cli.Env, args []string) int {
 	if e.Flags == nil || !e.Flags.Given("search") { // an earlier installation decides
 		c.o.Search = ""
 	}
+	c.o.NoLink = e.Flags != nil && e.Flags.Given("link") && !c.o.Link
 	c.o.Confirm, c.o.DryRun = time.Duration(c.confirm)*time.Second, c.dryRun
 	return onHost(e, args, func(ctx context.Context, h *hostdns.Host) error {
 		if c.dryRun {

@@ -160,7 +160,7 @@ func (r resolution) String() string {
 }
 
 func (p *plan) shadowHint(name string) string {
-	if p.o.Search == hostdns.First && slices.Contains(p.o.Services, name) {
+	if p.o.Search == hostdns.First && !p.o.Link && !p.o.searchedLater && slices.Contains(p.o.Services, name) {
 		return ", the service; with --search last your own domain wins"
 	}
 	return ""

@@ -26,6 +26,7 @@ type Options struct {
 	Fallback bool           // keep the former servers behind berth, even with a standby or with musl
 	Alone    bool           // keep no other server behind berth
 	Link     bool           // mode resolved: make an interface instead of a drop-in
+	NoLink   bool           // do not keep the interface of an earlier installation
 	Domain   string         // berth's; "" is consul
 	TestName string         // a name outside the catalog that must resolve; "" is example.com
 	Services []string       // names in the catalog; the test looks up one of them by its short name

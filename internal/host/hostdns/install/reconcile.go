@@ -28,6 +28,9 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 	if err != nil {
 		return err
 	}
+	if err := checkNoRace(ctx, h, Options{Mode: p.o.Mode, Domain: p.o.Domain}); err != nil {
+		h.ReportStep(hostdns.Warn, "%v", err)
+	}
 	if old.Phase == record.PhaseInstalled && !anyPending(h, p.changes) && len(p.retired().Changes) == 0 {
 		old.Release = version.Number()
 		return record.Save(h, old)

@@ -211,3 +211,12 @@ func TestReconcile_BerthsOptionsDoNotBecomeTheHosts(t *testing.T) {
 	testutil.NoError(t, Uninstall(t.Context(), b.Host, false, false))
 	hosttest.Contains(t, b.Read(hostdns.ResolvConfPath), "options edns0 ndots:2\n")
 }
+
+func TestInstall_TurnsTheLinkOff(t *testing.T) {
+	b := hosttest.New(t)
+	hosttest.HostResolved(b)
+	applyPlan(t, b, Options{Link: true})
+	applyPlan(t, b, Options{NoLink: true})
+	b.Gone(hostdns.LinkUnit)
+	hosttest.Contains(t, b.Read(hostdns.ResolvedDropIn), "DNS=127.0.0.1")
+}

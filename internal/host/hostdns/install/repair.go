@@ -34,7 +34,7 @@ func (o *Options) inherit(h *hostdns.Host, r *record.Record, f *facts) {
 	}
 	o.Domain, o.TestName = cmp.Or(o.Domain, r.Domain), cmp.Or(o.TestName, r.TestName)
 	o.Search, o.Bridge = cmp.Or(o.Search, old.Search), cmp.Or(o.Bridge, old.Bridge)
-	o.Link = o.Link || o.Mode == hostdns.Resolved && r.Wrote(hostdns.LinkUnit)
+	o.Link = o.Link || !o.NoLink && o.Mode == hostdns.Resolved && r.Wrote(hostdns.LinkUnit)
 	if !o.Fallback && !o.Alone {
 		o.Fallback, o.Alone = old.Fallback, old.Alone
 	}

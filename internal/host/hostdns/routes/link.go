@@ -11,7 +11,7 @@ import (
 
 const (
 	link = hostdns.RoutesLink
-	peer = "veth" + link + "p" // network managers leave such names alone
+	peer = link + "-p"
 )
 
 func exists(h *hostdns.Host) bool { return h.Exists("/sys/class/net/" + link) }
@@ -22,7 +22,7 @@ func resolvedRuns(ctx context.Context, h *hostdns.Host) bool {
 	return err == nil
 }
 
-// setting returns the sorted values that resolvectl shows for the link, as in "Link 7 (berth1): ~lan".
+// setting returns the sorted values that resolvectl shows for the link, as in "Link 7 (veth-berth): ~lan".
 func setting(ctx context.Context, h *hostdns.Host, name string) []string {
 	out, _ := h.Runner().Run(ctx, "", "resolvectl", name, link) // what cannot be read is set again
 	_, values, _ := strings.Cut(out, "):")

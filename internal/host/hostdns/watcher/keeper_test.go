@@ -68,13 +68,13 @@ func TestKeeper_Routes(t *testing.T) {
 		return fmt.Sprint(w.Programs.Ran)
 	}
 	testutil.Equal(t, ran(`{}`), "[]")
-	hosttest.Contains(t, ran(`{"Hosts": ["shop.lan."]}`), "ip link add berth1", "resolvectl domain berth1 ~shop.lan")
-	w.Write("/sys/class/net/berth1", "")
+	hosttest.Contains(t, ran(`{"Hosts": ["shop.lan."]}`), "ip link add veth-berth", "resolvectl domain veth-berth ~shop.lan")
+	w.Write("/sys/class/net/veth-berth", "")
 	w.Programs.Ran = nil
 	w.pass(poll)
 	testutil.Equal(t, len(w.Programs.Ran), 0)
 	testutil.Equal(t, ran(`{"Hosts": [`), "[]")
 	w.Programs.Reply["systemctl is-active"] = func([]string) (string, error) { return "", errors.New("inactive") }
 	testutil.Equal(t, ran(`{"Domains": ["example.com"]}`), "[systemctl is-active systemd-resolved]")
-	testutil.Equal(t, ran(`{}`), "[ip link del berth1]")
+	testutil.Equal(t, ran(`{}`), "[ip link del veth-berth]")
 }
