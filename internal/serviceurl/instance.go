@@ -80,6 +80,10 @@ func (s *service) route(t target) Route {
 	}
 	if t.entry.Service.Meta[berth.MetaContainer] != "" {
 		r.Refused = "the program in the container does not listen on this port, or listens on 127.0.0.1 only"
+		if t.onlyIPv6() {
+			r.Refused += "; in a Docker network with IPv6, it has to listen on :: and not on 0.0.0.0"
+			r.Silent += "; unless the container's network has IPv6, that host's firewall has to admit the port as input"
+		}
 	}
 	if s.proxied {
 		r.Refused = "the proxy of " + node + " does not listen on this port, or a firewall rejects the connection"

@@ -31,7 +31,10 @@ func TestIPv6Only(t *testing.T) {
 		h.Sh(fmt.Sprintf(onlyIPv6, fmt.Sprint(prefix, i+1), upstream))
 		h.Sh(lab.InstallCompose + "; cp /shared/berth_*.deb /shared/berth-webapp.tar .")
 		if h != h3 {
+			const acceptRA = "/proc/sys/net/ipv6/conf/eth0/accept_ra"
+			h.Sh("echo 1 >" + acceptRA + "; ip route add default via " + upstream)
 			ipv6.Run("daemon.json", h)
+			h.Sh("grep -x 2 " + acceptRA)
 		}
 		doc.Run("apt-get install", h)
 	}
@@ -51,4 +54,8 @@ func TestIPv6Only(t *testing.T) {
 
 	h3.Refuses(doc.Script("docker run"))
 	h3.Sh("berth explain web | tr -s ' \n' ' ' | grep 'no IPv6: bridge'")
+
+	h2.Sh("iptables -A INPUT -i eth0 -j DROP; ip6tables -A INPUT -i docker0 -p tcp -j DROP")
+	h2.FollowRules(h2.Refuses("berth host doctor", "["+prefix+"2]:8080"))
+	h2.Sh("berth host doctor; docker run --rm berth-webapp -get http://host-2.node.consul:8080")
 }

@@ -11,7 +11,7 @@ import (
 const EnableUFW = `sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/' /etc/default/ufw; ufw logging off; ufw --force enable`
 
 var (
-	firewallCommand = regexp.MustCompile(`(?m)^ +(ufw|nft|iptables\S*|firewall-cmd) .*$`)
+	firewallCommand = regexp.MustCompile(`(?m)^ +(ufw|nft|ip6?tables\S*|firewall-cmd) .*$`)
 	// linesForFile matches a heading that names a file, and the lines below it.
 	linesForFile = regexp.MustCompile(`(?m)^ +# .*(/etc/\S+\.conf).*\n((?: {4,}[^# ].*(?:\n|$))+)`)
 )

@@ -17,6 +17,7 @@ import (
 	"berth/internal/host/firewall"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/sockets"
 )
 
 // A query from the host to docker0 arrives on the loopback interface, which every firewall admits. So this probe sends from
@@ -69,10 +70,14 @@ func probeBridges(ctx context.Context, h *hostdns.Host, p bridgeProbe) (*Report,
 	if h.Instances != nil {
 		var advertised netip.Addr
 		advertised, p.instances = h.Instances(ctx)
-		p.instances = slices.DeleteFunc(p.instances, func(at netip.AddrPort) bool { return !probe.IsProbed(at.Addr()) })
+		// An idle bridge takes seconds to get its IPv6 address, so that family is probed only behind a firewall.
+		probed := func(ip netip.Addr) bool {
+			return probe.IsProbed(ip) || ip == advertised && len(p.firewalls) > 0 && ip.IsGlobalUnicast() && sockets.IsHost(ip)
+		}
+		p.instances = slices.DeleteFunc(p.instances, func(at netip.AddrPort) bool { return !probed(at.Addr()) })
 		slices.SortFunc(p.instances, netip.AddrPort.Compare)
 		p.instances = slices.Compact(p.instances)
-		if probe.IsProbed(advertised) {
+		if probed(advertised) {
 			l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: advertised.AsSlice()}) // the kernel completes the handshakes
 			if err != nil {
 				return nil, err
@@ -115,7 +120,7 @@ func (p bridgeProbe) run(ctx context.Context, s *sandbox) bridgeResult {
 		}
 	}
 	ports.Wait()
-	if r.dnsDropped && !s.seesHost(ctx) {
+	if r.dnsDropped && !s.seesHost(ctx, p.via.Addr()) {
 		return bridgeResult{bridge: s.bridge, untested: errors.New(s.bridge.name + " forwards nothing for a new port")}
 	}
 	return r
@@ -126,7 +131,10 @@ func (p bridgeProbe) closedPorts(ctx context.Context, s *sandbox) (host netip.Ad
 	reaches := func(to netip.AddrPort) bool {
 		return s.succeeds(ctx, func(ctx context.Context) error { return connect(ctx, to) })
 	}
-	if !p.anyPort.IsValid() || reaches(p.anyPort) {
+	if !p.anyPort.IsValid() || p.anyPort.Addr().Is6() && !s.addIPv6(ctx) {
+		return host, nil
+	}
+	if reaches(p.anyPort) || !s.seesHost(ctx, p.anyPort.Addr()) {
 		return host, nil
 	}
 	filtered := hostdns.InParallel(p.instances[:min(len(p.instances), maxProbedInstances)], func(to netip.AddrPort) bool {

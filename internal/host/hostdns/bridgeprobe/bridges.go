@@ -14,10 +14,11 @@ import (
 
 // bridge is the host's side of a Docker network.
 type bridge struct {
-	name    string       // of the interface
-	label   string       // for the user
-	gateway netip.Prefix // the host's address
-	taken   []netip.Addr
+	name     string       // of the interface
+	label    string       // for the user
+	gateway  netip.Prefix // the host's address
+	gateway6 netip.Prefix // zero if the network has no IPv6
+	taken    []netip.Addr
 	// published are the host ports of its containers. berth gives their neighbours the containers' own addresses instead.
 	published []uint16
 }
@@ -62,6 +63,11 @@ func listBridges(ctx context.Context, h *hostdns.Host, future bool) (list []brid
 	}
 	for i := range list {
 		list[i].gateway = sockets.FirstIPv4(list[i].name)
+		for _, p := range sockets.InterfacePrefixes(list[i].name) {
+			if p.Addr().Is6() && p.Addr().IsGlobalUnicast() {
+				list[i].gateway6 = p
+			}
+		}
 	}
 	return slices.DeleteFunc(list, func(b bridge) bool { return !b.gateway.IsValid() }), cleanup, createErr
 }
@@ -83,4 +89,12 @@ func (b bridge) freeAddr() (_ netip.Addr, ok bool) {
 		}
 	}
 	return netip.Addr{}, false
+}
+
+// gatewayFor returns the gateway in the family of ip.
+func (b bridge) gatewayFor(ip netip.Addr) netip.Prefix {
+	if ip.Is6() {
+		return b.gateway6
+	}
+	return b.gateway
 }

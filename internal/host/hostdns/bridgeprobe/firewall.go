@@ -30,7 +30,7 @@ func (b *blockage) add(from bridge, to netip.Addr, port uint16) {
 	if !slices.Contains(b.networks, from.label) {
 		b.networks = append(b.networks, from.label)
 	}
-	b.rules = append(b.rules, firewall.Rule{Interface: from.name, Subnet: from.gateway.Masked(), To: to, Port: port})
+	b.rules = append(b.rules, firewall.Rule{Interface: from.name, Subnet: from.gatewayFor(to).Masked(), To: to, Port: port})
 }
 
 func (b *blockage) clients() string { return "containers on " + strings.Join(b.networks, " and ") }

@@ -50,6 +50,19 @@ func attach(ctx context.Context, h *hostdns.Host, b bridge) (*sandbox, error) {
 	return s, nil
 }
 
+// addIPv6 gives the sandbox an address far above those that Docker assigns, and reports whether that was possible.
+func (s *sandbox) addIPv6(ctx context.Context) bool {
+	gateway := s.bridge.gateway6
+	raw := gateway.Addr().As16()
+	raw[14], raw[15] = 0xfe, 0x53
+	ip := netip.AddrFrom16(raw)
+	if !gateway.Contains(ip) {
+		return false
+	}
+	_, err := s.ip(ctx, fmt.Sprintf("address add %s/%d dev eth0 nodad\nroute add ::/0 via %s\n", ip, gateway.Bits(), gateway.Addr()))
+	return err == nil
+}
+
 func (s *sandbox) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), s.ns.Fd()) }
 
 // do runs f in the namespace. Goroutines that f starts are outside it.
@@ -68,9 +81,10 @@ func (s *sandbox) ip(ctx context.Context, commands string) (out string, err erro
 	return out, err
 }
 
-// seesHost reports whether the host has responded to ARP. If not, a lost packet says nothing about its firewall.
-func (s *sandbox) seesHost(ctx context.Context) bool {
-	neighbours, _ := s.ip(ctx, "neighbour show "+s.bridge.gateway.Addr().String()+"\n")
+// seesHost reports whether the host has responded to ARP or neighbour discovery. If not, a lost packet for the address to
+// says nothing about its firewall.
+func (s *sandbox) seesHost(ctx context.Context, to netip.Addr) bool {
+	neighbours, _ := s.ip(ctx, "neighbour show "+s.bridge.gatewayFor(to).Addr().String()+"\n")
 	return strings.Contains(neighbours, "lladdr")
 }
 

@@ -180,7 +180,7 @@ func ContainerNames(list []Container) string {
 	return strings.Join(names, ", ")
 }
 
-// IsProbed reports whether a sandbox, which has only IPv4, reaches this host at ip.
+// IsProbed reports whether every sandbox reaches this host at ip. Not all have IPv6.
 func IsProbed(ip netip.Addr) bool { return ip.Is4() && !ip.IsLoopback() && sockets.IsHost(ip) }
 
 // LocalEngine overrides DOCKER_HOST and the context, which may name another host's engine.
