@@ -20,6 +20,9 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 		return err
 	}
 	defer unlock()
+	if r, err := record.Load(h); err == nil && !r.InForce(h) { // only the record is left
+		return hostdns.ErrNotInstalled
+	}
 	old, err := Resume(h)
 	if err != nil {
 		return err

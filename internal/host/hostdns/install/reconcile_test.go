@@ -220,3 +220,10 @@ func TestInstall_TurnsTheLinkOff(t *testing.T) {
 	b.Gone(hostdns.LinkUnit)
 	hosttest.Contains(t, b.Read(hostdns.ResolvedDropIn), "DNS=127.0.0.1")
 }
+
+func TestReconcile_DoesNotReviveWhatWasRemovedByHand(t *testing.T) {
+	b := hosttest.InstalledBy(t, testrelease.Fourth)
+	b.Write(hostdns.ResolvConfPath, hosttest.Corporate)
+	testutil.Equal(t, Reconcile(t.Context(), b.Host), hostdns.ErrNotInstalled)
+	testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+}

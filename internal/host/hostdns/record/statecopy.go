@@ -55,11 +55,16 @@ func copyIsNewer(h *hostdns.Host) bool {
 func FindCopy(h *hostdns.Host) (_ *Record, dir string) {
 	moved, _ := filepath.Glob(h.Path(hostdns.MovedState)) // the pattern is valid
 	for _, path := range append([]string{h.Path(hostdns.StateCopy)}, moved...) {
-		if r, err := Read(path); err == nil && slices.ContainsFunc(r.Changes, func(c Change) bool { return inForce(h, c) }) {
+		if r, err := Read(path); err == nil && r.InForce(h) {
 			return r, filepath.Dir(path)
 		}
 	}
 	return nil, ""
+}
+
+// InForce reports whether any file still has what the installation has written.
+func (r *Record) InForce(h *hostdns.Host) bool {
+	return slices.ContainsFunc(r.Changes, func(c Change) bool { return inForce(h, c) })
 }
 
 func inForce(h *hostdns.Host, c Change) bool {
