@@ -37,7 +37,7 @@ func copiesOnlyRoots(t *testing.T, h *lab.Host, upgrade string) {
 		"ln -sf $PWD/node-id host-dns.json": "",
 	} {
 		got := h.Sh(`copy=/var/lib/berth-host-dns; cd /var/lib/berth; rm -rf host-dns.json host-upstreams.conf sidecar.sock $copy; mkdir $copy
-			echo {} >host-dns.json; echo '#' >host-upstreams.conf; ` + change + "; " + upgrade + " >/dev/null; cd $copy; grep -R . | sort | xargs")
+			echo {} >host-dns.json; echo '#' >host-upstreams.conf; ` + change + "; " + upgrade + " >/dev/null 2>&1; cd $copy; grep -R . | sort | xargs")
 		testutil.Equal(t, change+": "+got, change+": "+want)
 	}
 }
