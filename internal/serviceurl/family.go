@@ -15,9 +15,10 @@ func (s *service) familyWarning(v *view) []string {
 		return nil
 	}
 	var names []string
+	local := s.localNetworks()
 	for _, b := range s.Bridges {
 		hasIPv6 := slices.ContainsFunc(s.Bridges, func(o berth.Bridge) bool { return o.ID == b.ID && o.Subnet.Addr().Is6() })
-		if !hasIPv6 && s.viewOf(b) == v.networks && !slices.Contains(names, b.Name) {
+		if !hasIPv6 && viewOf(b, local) == v.networks && !slices.Contains(names, b.Name) {
 			names = append(names, b.Name)
 		}
 	}
@@ -30,8 +31,8 @@ func (s *service) familyWarning(v *view) []string {
 }
 
 // viewOf returns the networks of the view that a bridge's containers have.
-func (s *service) viewOf(b berth.Bridge) string {
-	for id := range s.localNetworks() {
+func viewOf(b berth.Bridge, local map[string][]*berth.HealthEntry) string {
+	for id := range local {
 		if b.Is(id) {
 			return id
 		}

@@ -165,7 +165,6 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	install := resolverAdvice()
 	got, err := Surroundings.Lookup(ctx, name)
 	var foreign ForeignResolverError
 	expected := func(a string) bool { return slices.Contains(host.A, a) }
@@ -173,11 +172,11 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 	switch {
 	case errors.As(err, &foreign):
 		return fmt.Sprintf("This host's resolver is %s, not berth, so %s resolves only if that server "+
-			"forwards to berth. %s", foreign.Server, name, install)
+			"forwards to berth. %s", foreign.Server, name, resolverAdvice())
 	case err != nil:
-		return fmt.Sprintf("%s does not resolve on this host. %s", name, install)
+		return fmt.Sprintf("%s does not resolve on this host. %s", name, resolverAdvice())
 	case host.MoreA == 0 && !slices.ContainsFunc(host.A, hostName) && !slices.ContainsFunc(got, expected):
-		return fmt.Sprintf("On this host %s resolves to %s, which is not berth's response. %s", name, got[0], install)
+		return fmt.Sprintf("On this host %s resolves to %s, which is not berth's response. %s", name, got[0], resolverAdvice())
 	}
 	return ""
 }

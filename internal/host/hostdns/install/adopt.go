@@ -91,9 +91,10 @@ func Adopt(ctx context.Context, h *hostdns.Host, r *record.Record) error {
 	p.upstreams = hostfile.Entry{}
 	p.changes = slices.DeleteFunc(p.changes, func(c record.Change) bool { return c.Path == "" || next.Wrote(c.Path) })
 	if len(p.changes) > 0 && next.Mode == hostdns.ResolvConfFile { // the hook for a DHCP client that has come after berth
-		if err := p.amend(ctx, next); err != nil {
-			h.ReportStep(hostdns.Warn, "%v", err) // resolv.conf is repaired all the same
+		if err = p.amend(ctx, next); err == nil {
+			return nil // it has told Tailscale
 		}
+		h.ReportStep(hostdns.Warn, "%v", err) // resolv.conf is repaired all the same
 	}
 	return tailscale.Reload(ctx, h)
 }

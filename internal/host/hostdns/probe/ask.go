@@ -163,9 +163,15 @@ func RandomName(below string) string {
 }
 
 func Responds(h *hostdns.Host, server netip.Addr) bool {
+	_, ok := AskUpstream(context.Background(), h, server, "example.com")
+	return ok
+}
+
+// AskUpstream is Ask for a server that one of the host's files names. ok reports whether it has responded.
+func AskUpstream(ctx context.Context, h *hostdns.Host, server netip.Addr, name string) (a Answer, ok bool) {
 	if h.Root != "" && !server.IsLoopback() { // another root's servers are not on this host's network
-		return false
+		return a, false
 	}
-	_, err := Ask(context.Background(), "udp", netip.AddrPortFrom(server, h.DNSPort()), "example.com")
-	return err == nil
+	a, err := Ask(ctx, "udp", netip.AddrPortFrom(server, h.DNSPort()), name)
+	return a, err == nil
 }

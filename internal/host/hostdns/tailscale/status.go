@@ -96,9 +96,6 @@ func Race(ctx context.Context, h *hostdns.Host, domain string) (fault, fix strin
 }
 
 func denies(ctx context.Context, h *hostdns.Host, server netip.Addr, domain string) bool {
-	if h.Root != "" && !server.IsLoopback() { // another root's servers are not on this host's network
-		return false
-	}
-	a, err := probe.Ask(ctx, "udp", netip.AddrPortFrom(server, h.DNSPort()), hostdns.LocalName(domain))
-	return err == nil && a.RCode == dnsmessage.RCodeNameError
+	a, ok := probe.AskUpstream(ctx, h, server, hostdns.LocalName(domain))
+	return ok && a.RCode == dnsmessage.RCodeNameError
 }
