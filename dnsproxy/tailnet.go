@@ -49,10 +49,15 @@ func (t *tailnet) links(file string) []resolved.Link {
 	return []resolved.Link{link}
 }
 
-// withoutTailscale drops a tailscaled that would send the queries back. resolvconf lists it among the other servers.
+// withoutTailscale drops a tailscaled that would send the queries back. resolvconf lists it among the other servers then,
+// and alone while berth is going in front of it.
 func withoutTailscale(file string, upstreams []string) []string {
-	return slices.DeleteFunc(upstreams, func(u string) bool {
+	others := slices.DeleteFunc(slices.Clone(upstreams), func(u string) bool {
 		at, err := netip.ParseAddrPort(u)
 		return err == nil && slices.Contains(hostdns.TailscaleResolvers, at.Addr()) && behindTailscale(file)
 	})
+	if len(others) == 0 && !new(hostdns.Host).TailscaleHasMovedResolvConf() {
+		return upstreams
+	}
+	return others
 }

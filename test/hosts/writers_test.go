@@ -64,6 +64,7 @@ const (
 		tailscale set --accept-dns=false; tailscale set --accept-dns=true`
 	installTailscale = `install /shared/tailscale /usr/bin; cp /shared/tailscaled.service /etc/systemd/system
 		systemctl -q enable --now tailscaled`
+	useExitNode     = `printf 'EXIT_NODE=1\nRESOLVER=%s\n' $SERVER >/etc/default/tailscaled; `
 	removeTailscale = "systemctl -q disable --now tailscaled; rm /usr/bin/tailscale /etc/systemd/system/tailscaled.service"
 )
 
@@ -79,10 +80,12 @@ var writers = []writer{
 	{name: "tailscale-openresolv-later", install: installOpenresolv + installTailscale, lease: renewForTailscale, tailnet: true,
 		beforeBerth: removeTailscale, afterBerth: func(h *writerHost) { h.Sh(installTailscale) }},
 	{name: "tailscale-resolvconf-first", install: installResolvconf + installTailscale, lease: renewForTailscale, tailnet: true,
-		keepsFile: true, afterBerth: refuseToRace},
+		afterBerth: neverRace},
 	{name: "tailscale-resolvconf-later", install: installResolvconf + installTailscale, lease: renewForTailscale, tailnet: true,
-		keepsFile: true, beforeBerth: removeTailscale, afterBerth: leaveTheRace},
-	{name: "tailscale-exit-node", install: `printf 'EXIT_NODE=1\nRESOLVER=%s\n' $SERVER >/etc/default/tailscaled; ` + installTailscale,
+		beforeBerth: removeTailscale, afterBerth: leaveTheRace},
+	{name: "tailscale-resolvconf-exit-node", install: installResolvconf + useExitNode + installTailscale, lease: renewForTailscale,
+		tailnet: true, overrides: true, afterBerth: neverRace},
+	{name: "tailscale-exit-node", install: useExitNode + installTailscale,
 		lease: writeRenamed, tailnet: true, overrides: true, keepsFile: true},
 	{name: "tailscale-first", install: installTailscale, lease: writeRenamed, tailnet: true},
 	{name: "tailscale-later", install: installTailscale, lease: writeRenamed, tailnet: true,
@@ -119,20 +122,26 @@ func varyDhcpcd(h *writerHost) {
 	h.moveTo(h.company)
 }
 
-// refuseToRace asks for the mode in which tailscaled would query berth and the company's server, which is the slower one.
-func refuseToRace(h *writerHost) {
-	h.Refuses("berth host install --yes --mode resolvconf", h.company.server, "first response")
-	h.Await("berth host doctor")
+// neverRace checks that the host queries only berth, and that tailscaled never does, also while it is stopped and afterwards.
+func neverRace(h *writerHost) {
+	for _, step := range []struct{ verb, upstream string }{{"start", "100.100.100.100"}, {"stop", "$SERVER"}, {"start", "100.100.100.100"}} {
+		h.Sh("systemctl " + step.verb + " tailscaled")
+		h.Await("grep -m 1 ^nameserver /var/lib/berth/host-upstreams.conf | grep -wF " + step.upstream)
+		h.Await("sed -n 's/^nameserver //p' /etc/resolv.conf | xargs | grep -x '127.0.0.1 169.254.53.1'")
+		h.await("after tailscaled's "+step.verb, places["host"], h.fullName(), record{"web", webAddress})
+		h.Sh("berth host install --yes --mode resolvconf >/tmp/out; grep 'nothing needs repair' /tmp/out")
+	}
+	lacks(h.t, h.Sh("journalctl -u tailscaled | grep 'forwarding to' | tail -n 1"), "127.0.0.1")
+	lacks(h.t, h.Sh("journalctl -u berth -u berth-standby"), "our own questions back", "no upstream but this host")
 }
 
-// leaveTheRace adds Tailscale to a host with berth, and follows the doctor's advice.
+// leaveTheRace adds Tailscale to a host with berth. The watcher does what the doctor advises.
 func leaveTheRace(h *writerHost) {
-	h.Sh(installTailscale)
-	for _, command := range []string{"berth doctor", "berth host doctor"} {
-		h.Refuses(command, h.company.server, "--mode docker")
-	}
-	h.Sh("berth host reconcile; berth host install --yes >/tmp/out; grep 'serves only containers' /tmp/out; " + startDocker)
-	h.Await("berth host doctor")
+	h.Sh("systemctl stop berth-watch; " + installTailscale)
+	h.Refuses("berth host doctor", h.company.server, "first response")
+	h.Sh("systemctl start berth-watch")
+	h.Await("grep ^nameserver /etc/resolvconf/resolv.conf.d/head; berth host doctor")
+	neverRace(h)
 }
 
 // connectAndDisconnect does what the scripts of VPN clients do. The file that they save and restore is berth's, so it

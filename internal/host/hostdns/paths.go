@@ -73,7 +73,11 @@ const (
 	ResolvconfDefaults = "/etc/default/resolvconf"      // Debian's
 	OpenresolvConf     = "/etc/resolvconf.conf"
 	OpenresolvHook     = "/lib/resolvconf/berth"
-	ResolvconfTail     = "/etc/resolvconf/resolv.conf.d/tail" // Debian's
+	ResolvconfParts    = "/etc/resolvconf/resolv.conf.d" // Debian's, like the following
+	ResolvconfHead     = ResolvconfParts + "/head"
+	ResolvconfTail     = ResolvconfParts + "/tail"
+	ResolvconfLastHook = "/etc/resolvconf/update-libc.d/zz-berth"
+	ResolvconfRecords  = "/run/resolvconf/interface"
 
 	OpenresolvKeepsServers = "resolv_conf_local_only=NO\n"
 )

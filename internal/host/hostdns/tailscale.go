@@ -15,6 +15,10 @@ const (
 	tailscaleSocket = "/run/tailscale/tailscaled.sock"
 )
 
+// TailscaleRecord exists while tailscaled manages resolv.conf through Debian's resolvconf. It then forwards to the servers
+// of all other records.
+const TailscaleRecord = ResolvconfRecords + "/tun-tailscale.inet"
+
 // TailscaleResolver is tailscaled's own DNS server.
 var TailscaleResolver = netip.MustParseAddr("100.100.100.100")
 

@@ -107,8 +107,8 @@ func (d *doctor) hostLookup(ctx context.Context) {
 	if d.r == nil || d.r.Mode == hostdns.Docker {
 		return
 	}
-	if fault, fix := tailscale.Race(ctx, d.h, d.o.Domain); fault != "" {
-		d.add(hostdns.Bad, fix, "%s", fault)
+	if fault := tailscale.Race(ctx, d.h, d.o.Domain); fault != "" {
+		d.add(hostdns.Bad, reinstall, "%s", fault)
 		return
 	}
 	name := hostdns.LocalName(d.o.Domain)

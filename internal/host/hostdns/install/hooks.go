@@ -85,9 +85,27 @@ const openresolvHook = hookHead + "berth_save_upstreams $NAMESERVERS\nexit 0\n"
 
 // resolvconfHook is for Debian's resolvconf. It also makes berth's own record again, since a boot deletes all records.
 func resolvconfHook(own string) string {
-	return hookHead + `cd /run/resolvconf/interface || exit 0
+	return hookHead + "cd " + hostdns.ResolvconfRecords + ` || exit 0
 [ -s ` + hostdns.ResolvconfRecord + ` ] || printf '` + strings.ReplaceAll(own, "\n", `\n`) + `' >` + hostdns.ResolvconfRecord + `
 berth_save_upstreams $(awk 'FILENAME !~ /^\.\/lo\./ && $1 == "nameserver" && !seen[$2]++ {print $2}' ./*)
 exit 0
+`
+}
+
+// tailnetHook is resolvconfHook for a host with Tailscale, which is the only upstream while it has a record.
+func tailnetHook(own string) string {
+	return hookHead + "cd " + hostdns.ResolvconfRecords + ` || exit 0
+printf '` + strings.ReplaceAll(own, "\n", `\n`) + `' >` + hostdns.ResolvconfRecord + `
+set -- ` + hostdns.TailscaleRecord + `
+[ -s "$1" ] || set -- $(` + hostdns.ListRecords + ` | grep -v '^lo\.') ` + hostdns.ResolvconfParts + "/base " + hostdns.ResolvconfTail + `
+berth_save_upstreams $(grep -hsvwF ` + hostdns.OwnAddr.String() + ` "$@" | awk '$1 == "nameserver" && !seen[$2]++ {print $2}')
+exit 0
+`
+}
+
+// truncatingHook removes the other servers after berth's line, as resolvconf does if that line is in a record.
+func truncatingHook(line string) string {
+	return "#!/bin/sh\n" + hostdns.Marker + `
+sed -i -e '1,/^` + line + `$/b' -e '/ ` + hostdns.OwnAddr.String() + `$/b' -e '/^nameserver/d' /run/resolvconf/resolv.conf
 `
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -41,9 +42,6 @@ func Install(ctx context.Context, h *hostdns.Host, o Options) error {
 	o.olderAgent = isOlderAgent(ctx, o)
 	p, err := newPlan(h, o, f)
 	if err == nil && p.inPlace() {
-		if err := checkNoRace(ctx, h, o); err != nil {
-			return err
-		}
 		h.Printf("installed already in mode %s, and nothing needs repair\n", o.Mode)
 		return nil
 	}
@@ -109,7 +107,6 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 	}
 	f := &facts{Facts: *now}
 	old, noRecord := record.Load(h)
-	openMode := cmp.Or(o.Mode, hostdns.Auto) == hostdns.Auto
 	if old != nil && o.Mode != hostdns.Print {
 		o.inherit(h, old, f)
 		if f, err = beneath(h, old, f); err != nil {
@@ -118,9 +115,6 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 	}
 	if err := o.Fill(h.DNSPort()); err != nil {
 		return nil, err
-	}
-	if openMode && o.Mode == hostdns.ResolvConf && checkNoRace(context.Background(), h, *o) != nil { // Tailscale has come since
-		o.Mode = hostdns.Auto
 	}
 	if o.Mode == hostdns.Auto {
 		o.Mode = f.Owner
@@ -277,6 +271,8 @@ func runStep(ctx context.Context, h *hostdns.Host, c record.Change) error {
 	switch {
 	case c.Step == record.StartStandby:
 		return awaitStandby(ctx, h)
+	case c.Step == record.AddResolvconfRecord && h.Exists(hostdns.TailscaleRecord) && !strings.Contains(c.Stdin, "nameserver"):
+		return tailscale.Toggle(ctx, h) // the hook then writes the record, and the two never forward to each other
 	case len(c.Do()) == 0, c.Step == record.AddLink && h.Exists("/sys/class/net/"+hostdns.LinkName):
 		return nil
 	}

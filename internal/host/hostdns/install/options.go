@@ -40,7 +40,6 @@ type Options struct {
 
 	dockerRequested bool // Docker was the user's choice, not the default
 	searchedLater   bool // than other domains, despite First
-	unattended      bool // see Reconcile
 	olderAgent      bool // see isOlderAgent
 
 	hostAdvice string // why the mode is Docker, and how the host itself gets the names

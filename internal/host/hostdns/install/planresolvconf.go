@@ -11,7 +11,7 @@ import (
 )
 
 // extendedFiles are the administrator's, to which an installation appends.
-var extendedFiles = []string{hostdns.ResolvconfDefaults, hostdns.ResolvconfTail, hostdns.OpenresolvConf}
+var extendedFiles = []string{hostdns.ResolvconfDefaults, hostdns.ResolvconfHead, hostdns.ResolvconfTail, hostdns.OpenresolvConf}
 
 // resolvconf makes resolvconf write berth's address into resolv.conf, as the first one since it is on the loopback.
 func (p *plan) resolvconf() error {
@@ -23,11 +23,8 @@ func (p *plan) resolvconf() error {
 	if !p.h.Exists(hostdns.ListRecords) {
 		return errors.Join(p.write(hostdns.OpenresolvHook, openresolvHook, hostfile.ModeScript), p.openresolv())
 	}
-	own := "nameserver " + o.Address.Addr().String() + "\n"
-	if o.Search != hostdns.None {
-		own += "search " + o.searchDomain() + "\n"
-	}
-	if err := p.write(hostdns.UpdateDir+"/berth", resolvconfHook(own), hostfile.ModeScript); err != nil {
+	own, err := p.ownRecord()
+	if err != nil {
 		return err
 	}
 	if o.Fallback {
@@ -47,6 +44,30 @@ func (p *plan) resolvconf() error {
 		p.aside("resolvconf orders search domains by /etc/resolvconf/interface-order, where lo.* comes first")
 	}
 	return nil
+}
+
+// ownRecord returns berth's record for Debian's resolvconf, and plans the hooks. tailscaled queries the servers of all
+// records at once. So beside it, berth is named in the head of resolv.conf instead, and forwards to tailscaled.
+func (p *plan) ownRecord() (own string, err error) {
+	server := "nameserver " + p.o.Address.Addr().String()
+	if p.o.Search != hostdns.None {
+		own = "search " + p.o.searchDomain() + "\n"
+	}
+	stopped := p.f.old.Wrote(hostdns.ResolvconfHead) && p.h.Runner().Has("tailscale")
+	if !p.h.Exists(hostdns.TailscaleRecord) && !stopped {
+		own = server + "\n" + own
+		return own, p.write(hostdns.UpdateDir+"/berth", resolvconfHook(own), hostfile.ModeScript)
+	}
+	if p.f.old.Wrote(hostdns.UpdateDir + "/berth") { // tailscaled may still forward to berth, so the hook chooses
+		p.upstreams = hostfile.Entry{}
+	}
+	p.o.searchedLater = true
+	p.aside("berth becomes the first server and forwards to Tailscale, whose accept-dns is turned off and on again for that")
+	if !p.o.Fallback {
+		err = p.write(hostdns.ResolvconfLastHook, truncatingHook(server), hostfile.ModeScript)
+	}
+	return own, errors.Join(err, p.write(hostdns.UpdateDir+"/berth", tailnetHook(own), hostfile.ModeScript),
+		p.extend(hostdns.ResolvconfHead, server+"\n"))
 }
 
 // lenient ignores the status of the last program, since resolvconf fails when any hook does, such as that of an unbound

@@ -31,9 +31,6 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 	if err != nil {
 		return err
 	}
-	if err := checkNoRace(ctx, h, Options{Mode: p.o.Mode, Domain: p.o.Domain}); err != nil {
-		h.ReportStep(hostdns.Warn, "%v", err)
-	}
 	if old.Phase == record.PhaseInstalled && !anyPending(h, p.changes) && len(p.retired().Changes) == 0 {
 		old.Release = version.Number()
 		return record.Save(h, old)
@@ -55,12 +52,14 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 	return p.applyAndUnlock(ctx, names, unlock)
 }
 
-// Outdated reports whether Reconcile has yet to see an installation. An earlier release leaves no way back from an
-// interrupted command, so Reconcile finishes that.
-func Outdated(r *record.Record) bool { return r.Release != version.Number() }
+// Outdated reports whether Reconcile has yet to see an installation, or its host's Tailscale. An earlier release leaves no
+// way back from an interrupted command, so Reconcile finishes that.
+func Outdated(h *hostdns.Host, r *record.Record) bool {
+	return r.Release != version.Number() || r.Phase == record.PhaseInstalled && predatesTailscale(h, r)
+}
 
 func planUpdate(ctx context.Context, h *hostdns.Host, old *record.Record) (*plan, error) {
-	o := Options{unattended: true}
+	var o Options
 	f, err := prepare(h, &o)
 	if err != nil {
 		return nil, err

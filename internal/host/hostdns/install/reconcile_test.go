@@ -123,7 +123,7 @@ func TestReconcile_LeavesNothingForInstall(t *testing.T) {
 		hosttest.Hosts["dhclient"](b)
 		testutil.NoError(t, Reconcile(t.Context(), b.Host))
 		r, _ := record.Load(b.Host)
-		testutil.Equal(t, Outdated(r), false)
+		testutil.Equal(t, Outdated(b.Host, r), false)
 		testutil.NoError(t, installYes(b, Options{}))
 		hosttest.Contains(t, b.Said(), "nothing needs repair")
 	}

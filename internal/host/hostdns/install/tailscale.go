@@ -6,13 +6,15 @@ import (
 	"slices"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/hostdns/tailscale"
+	"berth/internal/host/resolvconf"
 )
 
 // chooseForTailscale keeps a first installation to the containers, if going behind tailscaled could lose names. berth then
 // forwards to tailscaled, which does not know berth.
 func (o *Options) chooseForTailscale(h *hostdns.Host, f *facts) error {
-	if !tailscale.InFront(h) {
+	if !h.TailscaleHasMovedResolvConf() {
 		return nil
 	}
 	why, certain := tailscale.Obstacle(context.Background(), h)
@@ -37,7 +39,7 @@ func (p *plan) behindTailscale() error {
 	switch {
 	case p.o.hostAdvice != "":
 		p.note(p.o.hostAdvice)
-	case p.o.Mode == hostdns.Docker:
+	case p.o.Mode == hostdns.Docker, p.o.Mode == hostdns.ResolvConf && p.h.Exists(hostdns.TailscaleRecord):
 	case hostdns.ByTailscale(p.f.Conf) && slices.Contains(p.f.Conf.Servers, hostdns.TailscaleResolver):
 		return errors.New("the only upstream would be Tailscale, which would forward to berth. Run `berth host uninstall`, see that " +
 			hostdns.TailscaleBackup + " names your site's DNS servers, restart tailscaled, and install again")
@@ -52,13 +54,11 @@ func (p *plan) behindTailscale() error {
 	return nil
 }
 
-// checkNoRace returns an error if the host's lookups of services would succeed only by luck. Only the user may give those up.
-func checkNoRace(ctx context.Context, h *hostdns.Host, o Options) error {
-	if o.Mode == hostdns.Docker || o.unattended {
-		return nil
+// predatesTailscale reports whether the installation r gives a tailscaled that has come since other servers beside berth.
+func predatesTailscale(h *hostdns.Host, r *record.Record) bool {
+	if r.Mode == hostdns.ResolvConf {
+		return h.Exists(hostdns.TailscaleRecord) && !r.Wrote(hostdns.ResolvconfHead)
 	}
-	if fault, fix := tailscale.Race(ctx, h, o.Domain); fault != "" {
-		return errors.New(fault + ": " + fix)
-	}
-	return nil
+	written := resolvconf.Parse(r.Change(hostdns.ResolvConfPath).After.Data)
+	return len(slices.DeleteFunc(written.Servers, r.IsBerth)) > 0 && h.TailscaleHasMovedResolvConf()
 }

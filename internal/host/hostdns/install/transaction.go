@@ -10,6 +10,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/hostdns/tailscale"
 )
 
 // Whoever changes an installation holds record.Lock, and first saves the way back in the record. So whoever gets the lock
@@ -126,6 +127,7 @@ func restoreRecord(h *hostdns.Host, earlier *record.Record) error {
 
 // Resume rolls back what an interrupted command has left unfinished, and returns the record afterwards. The caller holds the lock.
 func Resume(h *hostdns.Host) (*record.Record, error) {
+	_ = tailscale.Finish(context.Background(), h) // tailscaled may not have started yet, and the watcher comes again
 	r, err := record.Load(h)
 	if err != nil || r.Rollback == nil || r.Phase == record.PhaseWaiting && h.Time().Before(r.ConfirmBy.Add(confirmGrace)) {
 		return r, err

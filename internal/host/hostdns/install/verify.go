@@ -2,19 +2,21 @@ package install
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/probe"
+	"berth/internal/host/hostdns/tailscale"
 )
 
 // verify looks up the names until all resolve, short names to the addresses that berth has. After the settle time it
 // returns the last error.
 func verify(ctx context.Context, h *hostdns.Host, o Options, names []string) error {
-	if err := checkNoRace(ctx, h, o); err != nil {
-		return err
+	if fault := tailscale.Race(ctx, h, o.Domain); fault != "" && o.Mode != hostdns.Docker {
+		return errors.New(fault + "; --mode docker serves only containers")
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.SettleTime())
 	defer cancel()

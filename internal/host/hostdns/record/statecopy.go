@@ -92,6 +92,7 @@ func markedFiles(h *hostdns.Host) (names []string) {
 		hostdns.ResolvConfPath, hostdns.DhclientHookFile, hostdns.ResolvedDropIn, hostdns.TrustAnchorFile,
 		hostdns.LinkUnit, hostdns.LinkDropIn, hostdns.ManagerDropIn,
 		hostdns.UpdateDir + "/berth", hostdns.ResolvconfDefaults, hostdns.ResolvconfTail, hostdns.OpenresolvHook, hostdns.OpenresolvConf,
+		hostdns.ResolvconfHead, hostdns.ResolvconfLastHook,
 		hostdns.StandbyUnit, hostdns.StandbyWanted, hostdns.DockerDropIn, hostdns.WatchUnit,
 	}, hostdns.DhcpcdHookFiles...) {
 		if isMarked(h, name) {

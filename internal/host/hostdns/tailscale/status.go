@@ -55,8 +55,6 @@ func Obstacle(ctx context.Context, h *hostdns.Host) (why string, certain bool) {
 		return "it sends this host's queries to an exit node", true
 	case len(s.Resolvers) > 0:
 		return "the tailnet overrides this host's DNS servers", true
-	case !h.TailscaleHasMovedResolvConf():
-		return "with Debian's resolvconf it queries all of this host's DNS servers at once", true
 	case !ok:
 		return "`" + dnsStatus + "`, which needs Tailscale 1.96 or later, does not show its settings", false
 	}
@@ -70,29 +68,28 @@ func Obstacle(ctx context.Context, h *hostdns.Host) (why string, certain bool) {
 
 // Race describes a tailscaled that forwards berth's domain also to a server that denies it, or returns "". A lookup cannot
 // rule that out, since berth is often the faster one.
-func Race(ctx context.Context, h *hostdns.Host, domain string) (fault, fix string) {
+func Race(ctx context.Context, h *hostdns.Host, domain string) string {
 	if !InFront(h) {
-		return "", ""
+		return ""
 	}
 	s, _ := readStatus(ctx, h, nodeStatus, dnsStatus) // most tailnets have none of these settings
 	routed := len(s.SplitDNSRoutes[domain]) > 0 || len(s.SplitDNSRoutes[domain+"."]) > 0
 	if routed || len(s.Resolvers) > 0 || s.ExitNodeStatus != nil {
-		return "", ""
+		return ""
 	}
-	files, fix := []string{h.Follow(hostdns.TailscaleBackup)}, "berth host install --no-fallback"
+	files := []string{h.Follow(hostdns.TailscaleBackup)}
 	if !h.TailscaleHasMovedResolvConf() {
-		files, _ = filepath.Glob(h.Path("/run/resolvconf/interface/*")) // the pattern is valid
-		fix = "serve only containers, with `berth host install --mode docker`; or " + Advice(domain)
+		files, _ = filepath.Glob(h.Path(hostdns.ResolvconfRecords + "/*")) // the pattern is valid
 	}
 	for _, file := range files {
 		for _, ip := range resolvconf.Read(file).Servers {
 			if !slices.Contains(hostdns.TailscaleResolvers, ip) && denies(ctx, h, ip, domain) {
 				return "Tailscale queries " + ip.String() + " as well as berth and takes the first response, " +
-					"so this host's lookups of services can fail", fix
+					"so this host's lookups of services can fail"
 			}
 		}
 	}
-	return "", ""
+	return ""
 }
 
 func denies(ctx context.Context, h *hostdns.Host, server netip.Addr, domain string) bool {

@@ -5,6 +5,7 @@ package tailscale
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -46,26 +47,50 @@ func Advice(domain string) string {
 		"the domain " + domain + " (also for use with an exit node, if you have one), and the search domain " + hostdns.SearchDomain(domain)
 }
 
-// Reload makes a tailscaled that is in front read the host's servers again, which it does only when its settings change.
+// offMark exists while berth has turned accept-dns off. Tailscale keeps that setting over a reboot.
+const offMark = hostdns.CopyDir + "/tailscale-dns-off"
+
+// Reload is Toggle for a tailscaled that is in front.
 func Reload(ctx context.Context, h *hostdns.Host) error {
 	if !InFront(h) {
-		return nil
+		return Finish(ctx, h)
 	}
-	ctx = context.WithoutCancel(ctx) // the setting must not stay off
-	set := func(accept bool) error {
-		_, err := h.Runner().Run(ctx, "", "tailscale", "set", fmt.Sprint("--accept-dns=", accept))
-		for end := time.Now().Add(h.SettleTime()); err == nil && InFront(h) != accept && time.Now().Before(end); {
-			time.Sleep(20 * time.Millisecond)
-		}
-		return err
-	}
-	if err := set(false); err != nil {
+	return Toggle(ctx, h)
+}
+
+// Toggle makes tailscaled read the host's servers again, which it does only when its settings change.
+func Toggle(ctx context.Context, h *hostdns.Host) error {
+	mark := hostfile.Entry{Kind: hostfile.Plain, Mode: hostfile.ModeFile, UID: h.EUID()}
+	_ = mark.Put(h.Path(offMark)) // a full disk must not prevent an uninstall
+	if err := acceptDNS(ctx, h, false); err != nil {
 		return restoreBackup(h, err)
 	}
-	if err := set(true); err != nil {
+	return turnOn(ctx, h)
+}
+
+// Finish ends a Toggle that was interrupted. The caller holds the record's lock.
+func Finish(ctx context.Context, h *hostdns.Host) error {
+	if !h.Exists(offMark) || !h.Runner().Has("tailscale") {
+		return nil
+	}
+	return turnOn(ctx, h)
+}
+
+func turnOn(ctx context.Context, h *hostdns.Host) error {
+	if err := acceptDNS(ctx, h, true); err != nil {
 		return fmt.Errorf("%w; run that command again, or the tailnet's names do not resolve", err)
 	}
-	return nil
+	return os.RemoveAll(h.Path(offMark))
+}
+
+// acceptDNS changes that setting even if ctx has ended, and waits for its effect.
+func acceptDNS(ctx context.Context, h *hostdns.Host, accept bool) error {
+	_, err := h.Runner().Run(context.WithoutCancel(ctx), "", "tailscale", "set", fmt.Sprint("--accept-dns=", accept))
+	accepts := func() bool { return InFront(h) || h.Exists(hostdns.TailscaleRecord) }
+	for end := time.Now().Add(h.SettleTime()); err == nil && accepts() != accept && time.Now().Before(end); {
+		time.Sleep(20 * time.Millisecond)
+	}
+	return err
 }
 
 // restoreBackup does what a tailscaled that has died has left undone. One that runs takes the file as its new backup.

@@ -130,3 +130,36 @@ func TestInstall_LeavesTailscaleNoOtherUpstream(t *testing.T) {
 	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{Fallback: true}))
 	testutil.Equal(t, strings.Contains(d.Read(hostdns.TailscaleBackup), "nameserver 10.9.9.9"), false)
 }
+
+func TestOutdated_OnceTailscaleHasTheFallback(t *testing.T) {
+	d := newDaemon(t, "{}")
+	outdated := func() bool {
+		r, err := record.Load(d.Host)
+		testutil.NoError(t, err)
+		return install.Outdated(d.Host, r)
+	}
+	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{Fallback: true}))
+	testutil.Equal(t, outdated(), false)
+	d.up()
+	testutil.Equal(t, outdated(), true)
+	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{}))
+	testutil.Equal(t, outdated(), false)
+}
+
+func TestResume_TurnsOnOnlyWhatBerthHasTurnedOff(t *testing.T) {
+	const on, off = "tailscale set --accept-dns=true", "tailscale set --accept-dns=false"
+	d := newDaemon(t, "{}")
+	testutil.NoError(t, install.Apply(t.Context(), d.Host, install.Options{}))
+	d.up()
+	working := d.Programs.Reply[on]
+	d.Programs.Reply[on] = func([]string) (string, error) { return "", errors.New("killed") }
+	hosttest.WantError(t, tailscale.Reload(t.Context(), d.Host), "killed")
+	testutil.Equal(t, d.Read("/var/lib/berth-host-dns/tailscale-dns-off"), "") // later releases must find it
+	d.Programs.Reply[on] = working
+	testutil.NoError(t, hosttest.ErrorOf(install.Resume(d.Host)))
+	testutil.Equal(t, tailscale.InFront(d.Host), true)
+
+	testutil.NoError(t, hosttest.ErrorOf(d.Programs.Reply[off](nil))) // the administrator's choice
+	testutil.NoError(t, hosttest.ErrorOf(install.Resume(d.Host)))
+	testutil.Equal(t, tailscale.InFront(d.Host), false)
+}

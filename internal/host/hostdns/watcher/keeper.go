@@ -101,7 +101,7 @@ func (k *keeper) look(ctx context.Context) {
 	}
 	k.try(&k.route, func() error { return k.keepRoutes(toTheEnd, r) })
 	unlock()
-	if install.Outdated(r) {
+	if install.Outdated(k.h, r) {
 		k.try(&k.update, func() error { return install.Reconcile(ctx, k.h) })
 	}
 }
