@@ -98,3 +98,29 @@ func TestDhclientHook(t *testing.T) {
 	b.Write("/etc/dhcp/dhclient-enter-hooks.d/nodnsupdate", "make_resolv_conf() { :; }\n")
 	testutil.Equal(t, lease(v4), "former\n")
 }
+
+func TestDhclientHook_AnUpgradeKeepsEditsOverALease(t *testing.T) {
+	b := hosttest.New(t)
+	hosttest.Hosts["dhclient"](b)
+	applyPlan(t, b, Options{})
+	r, err := record.Load(b.Host)
+	testutil.NoError(t, err)
+	released := &plan{h: b.Host, f: &facts{old: r}}
+	testutil.NoError(t, released.write(hostdns.DhclientHookFile, hostdns.Marker+"\nmake_resolv_conf() { :; }\n", 0o644))
+	testutil.NoError(t, released.amend(t.Context(), *r))
+	for range 2 {
+		testutil.NoError(t, Reconcile(t.Context(), b.Host))
+		hook := strings.NewReplacer("/etc/", b.Root+"/etc/", "/run/", b.Root+"/run/", "/var/", b.Root+"/var/").Replace(b.Read(hostdns.DhclientHookFile))
+		testutil.NoError(t, exec.Command("sh", "-c", hook+"new_domain_name_servers=10.5.5.5 new_domain_name=a; make_resolv_conf").Run())
+		testutil.Equal(t, watched(t, b), "[corp.example] [10.5.5.5]")
+	}
+}
+
+func TestDiverted_FromTheFixture(t *testing.T) {
+	b := hosttest.InstalledBy(t, "supersedes")
+	b.Write(hostdns.DhcpcdOwn, branchLease)
+	for i, want := range []string{"[corp.example]", "[branch.example]"} {
+		testutil.NoError(t, os.Chtimes(b.Path(hostdns.DhcpcdOwn), time.Time{}, time.Unix(int64(100+i), 0)))
+		hosttest.Contains(t, watched(t, b), want)
+	}
+}

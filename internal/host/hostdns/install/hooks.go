@@ -68,6 +68,20 @@ const dhclientHook = dhcpHookHead + `if berth_has_resolv_conf && ! grep -qsR ^ma
 fi
 `
 
+// serversOnlyHook is dhclientHook for an installation of a release up to 0.5.0, where edits of resolv.conf outlast a lease.
+const serversOnlyHook = hostdns.Marker + "\n" + saveUpstreams + `make_resolv_conf() {
+	berth_save_upstreams $new_domain_name_servers $new_dhcp6_name_servers
+}
+`
+
+func (p *plan) hookDhclient() error {
+	text := dhclientHook
+	if old := p.f.old.Change(hostdns.DhclientHookFile); old.Path != "" && !strings.Contains(string(old.After.Data), "berth_divert") {
+		text = serversOnlyHook
+	}
+	return p.write(hostdns.DhclientHookFile, text, hostfile.ModeFile)
+}
+
 // hookDhcpcd plans the hook if dhcpcd is installed. On a read-only /usr, the watcher has to do.
 func (p *plan) hookDhcpcd() error {
 	for _, name := range hostdns.DhcpcdHookFiles {

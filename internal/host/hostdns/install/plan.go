@@ -147,7 +147,7 @@ func (p *plan) plainFile() error {
 		return err
 	}
 	if live == "" && hostfile.IsDir(p.h.Path(filepath.Dir(hostdns.DhclientHookFile))) {
-		return p.write(hostdns.DhclientHookFile, dhclientHook, hostfile.ModeFile)
+		return p.hookDhclient()
 	}
 	return nil
 }
