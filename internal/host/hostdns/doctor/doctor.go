@@ -27,6 +27,7 @@ const (
 	asText     view = 1 << iota // `berth host doctor`
 	asProblems                  // `berth doctor` and `berth status` on this host
 	inAgent                     // the agent's report, which reaches other hosts and notifications
+	ifFinished                  // with others: the examination would take an unfinished plan for the state of the host
 
 	inCommands = asText | asProblems
 	everywhere = inCommands | inAgent
@@ -45,22 +46,22 @@ var examinations = []examination{
 	{(*doctor).listener, inCommands, problems.KindHostDNS},
 	{instant((*doctor).nameservers), everywhere, problems.KindHostDNS},
 	{instant((*doctor).listening), inAgent, problems.KindHostDNS},
-	{instant((*doctor).installedSearch), everywhere, problems.KindSearchDomain},
+	{instant((*doctor).installedSearch), everywhere | ifFinished, problems.KindSearchDomain},
 	{instant((*doctor).searchList), inCommands, problems.KindHostSettings},
-	{(*doctor).standby, inCommands, problems.KindHostSettings},
-	{instant((*doctor).watcher), inCommands, problems.KindHostSettings},
+	{(*doctor).standby, inCommands | ifFinished, problems.KindHostSettings},
+	{instant((*doctor).watcher), inCommands | ifFinished, problems.KindHostSettings},
 	{instant((*doctor).hooks), asText, problems.KindHostSettings},
-	{instant((*doctor).link), inCommands, problems.KindHostDNS},
-	{(*doctor).userRoutes, inCommands, problems.KindHostSettings},
+	{instant((*doctor).link), inCommands | ifFinished, problems.KindHostDNS},
+	{(*doctor).userRoutes, inCommands | ifFinished, problems.KindHostSettings},
 	{instant((*doctor).nsswitch), inCommands, problems.KindHostDNS},
 	{instant((*doctor).plainText), inCommands, problems.KindHostSettings},
-	{(*doctor).movedUpstreams, everywhere, problems.KindHostSettings},
+	{(*doctor).movedUpstreams, everywhere | ifFinished, problems.KindHostSettings},
 	{(*doctor).upstreams, inCommands, problems.KindUpstreamsDown},
 	{(*doctor).dnsOverTLS, everywhere, problems.KindDNSOverTLS},
-	{(*doctor).dockerRestart, everywhere, problems.KindDockerRestart},
+	{(*doctor).dockerRestart, everywhere | ifFinished, problems.KindDockerRestart},
 	{(*doctor).outputFilter, inCommands, problems.KindFirewallOutput},
 	{(*doctor).bridges, inCommands, problems.KindFirewall},
-	{(*doctor).docker, inCommands, problems.KindHostSettings},
+	{(*doctor).docker, inCommands | ifFinished, problems.KindHostSettings},
 }
 
 // instant adapts an examination that waits for nothing.
@@ -139,8 +140,8 @@ func (d *doctor) isBlind() bool { return d.view == inAgent && probe.IsBlind(d.h)
 // findings of those that ctx has cut short.
 func (d *doctor) examineAll(ctx context.Context) []hostdns.Finding {
 	wanted := slices.DeleteFunc(slices.Clone(examinations), func(e examination) bool { return e.views&d.view == 0 })
-	if d.r != nil && d.r.Phase == record.PhaseApplying { // the others would take its plan for the state of the host
-		wanted = examinations[:1]
+	if d.r != nil && d.r.Phase == record.PhaseApplying {
+		wanted = slices.DeleteFunc(wanted, func(e examination) bool { return e.views&ifFinished != 0 })
 	}
 	return slices.Concat(hostdns.InParallel(wanted, func(e examination) []hostdns.Finding {
 		own := *d

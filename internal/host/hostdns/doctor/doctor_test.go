@@ -63,7 +63,8 @@ func TestDoctor(t *testing.T) {
 			r, _ := record.Load(b.Host)
 			r.Phase = record.PhaseApplying
 			testutil.NoError(b.T, record.Save(b.Host, r))
-		}, []string{"[FAIL] an installation of mode resolvconf-file did not finish", "fix: berth host install; or berth host uninstall"}},
+			b.Write("/etc/nsswitch.conf", "hosts: files\n")
+		}, []string{"[FAIL] an installation of mode resolvconf-file did not finish", "has no dns", "fix: berth host install; or berth host uninstall"}},
 		{"containers", func(b *hosttest.Bench) {
 			b.Write(hostdns.DaemonJSON, `{"dns":["127.0.0.1","8.8.8.8"],"dns-opts":["ndots:1"]}`)
 		},
