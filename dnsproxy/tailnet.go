@@ -49,8 +49,8 @@ func (t *tailnet) links(file string) []resolved.Link {
 	return []resolved.Link{link}
 }
 
-// withoutTailscale drops a tailscaled that would send the queries back. resolvconf lists it among the other servers then,
-// and alone while berth is going in front of it.
+// withoutTailscale drops a tailscaled that would send the queries back. The resolvconf hook of a release up to 0.5.0 lists
+// it among the other servers. It is listed alone while berth is going in front of it.
 func withoutTailscale(file string, upstreams []string) []string {
 	others := slices.DeleteFunc(slices.Clone(upstreams), func(u string) bool {
 		at, err := netip.ParseAddrPort(u)

@@ -2,6 +2,7 @@ package install
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 
@@ -98,10 +99,11 @@ const hookHead = "#!/bin/sh\n" + hostdns.Marker + "\n" + saveUpstreams
 const openresolvHook = hookHead + "berth_save_upstreams $NAMESERVERS\nexit 0\n"
 
 // resolvconfHook is for Debian's resolvconf. It also makes berth's own record again, since a boot deletes all records.
+// Local resolvers and tailscaled forward to that record, so they are no upstreams.
 func resolvconfHook(own string) string {
 	return hookHead + "cd " + hostdns.ResolvconfRecords + ` || exit 0
 [ -s ` + hostdns.ResolvconfRecord + ` ] || printf '` + strings.ReplaceAll(own, "\n", `\n`) + `' >` + hostdns.ResolvconfRecord + `
-berth_save_upstreams $(awk 'FILENAME !~ /^\.\/lo\./ && $1 == "nameserver" && !seen[$2]++ {print $2}' ./*)
+berth_save_upstreams $(awk 'FILENAME !~ /^\.\/(lo|tun-tailscale)\./ && $1 == "nameserver" && !seen[$2]++ {print $2}' ./*)
 exit 0
 `
 }
@@ -117,9 +119,16 @@ exit 0
 `
 }
 
-// truncatingHook removes the other servers after berth's line, as resolvconf does if that line is in a record.
-func truncatingHook(line string) string {
-	return "#!/bin/sh\n" + hostdns.Marker + `
-sed -i -e '1,/^` + line + `$/b' -e '/ ` + hostdns.OwnAddr.String() + `$/b' -e '/^nameserver/d' /run/resolvconf/resolv.conf
-`
+// lastHook does to resolv.conf what berth's record does on a host without Tailscale: it removes the servers after berth, and
+// adds the search domain, which tailscaled leaves out if the tailnet or an exit node overrides the host's settings.
+func lastHook(o Options) string {
+	text := "#!/bin/sh\n" + hostdns.Marker + "\nconf=/run/resolvconf/resolv.conf\n"
+	if o.Search != hostdns.None {
+		text += fmt.Sprintf("sed -i '/^search/{/ %[1]s/!s/$/ %[1]s/}' $conf\n", o.searchDomain())
+		text += "grep -q ^search $conf || echo search " + o.searchDomain() + " >>$conf\n"
+	}
+	if !o.Fallback {
+		text += fmt.Sprintf("sed -i -e '1,/^nameserver %s$/b' -e '/ %s$/b' -e '/^nameserver/d' $conf\n", o.Address.Addr(), hostdns.OwnAddr)
+	}
+	return text
 }

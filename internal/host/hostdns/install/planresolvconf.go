@@ -49,13 +49,13 @@ func (p *plan) resolvconf() error {
 // ownRecord returns berth's record for Debian's resolvconf, and plans the hooks. tailscaled queries the servers of all
 // records at once. So beside it, berth is named in the head of resolv.conf instead, and forwards to tailscaled.
 func (p *plan) ownRecord() (own string, err error) {
-	server := "nameserver " + p.o.Address.Addr().String()
+	server := "nameserver " + p.o.Address.Addr().String() + "\n"
 	if p.o.Search != hostdns.None {
 		own = "search " + p.o.searchDomain() + "\n"
 	}
 	stopped := p.f.old.Wrote(hostdns.ResolvconfHead) && p.h.Runner().Has("tailscale")
 	if !p.h.Exists(hostdns.TailscaleRecord) && !stopped {
-		own = server + "\n" + own
+		own = server + own
 		return own, p.write(hostdns.UpdateDir+"/berth", resolvconfHook(own), hostfile.ModeScript)
 	}
 	if p.f.old.Wrote(hostdns.UpdateDir + "/berth") { // tailscaled may still forward to berth, so the hook chooses
@@ -63,11 +63,10 @@ func (p *plan) ownRecord() (own string, err error) {
 	}
 	p.o.searchedLater = true
 	p.aside("berth becomes the first server and forwards to Tailscale, whose accept-dns is turned off and on again for that")
-	if !p.o.Fallback {
-		err = p.write(hostdns.ResolvconfLastHook, truncatingHook(server), hostfile.ModeScript)
-	}
-	return own, errors.Join(err, p.write(hostdns.UpdateDir+"/berth", tailnetHook(own), hostfile.ModeScript),
-		p.extend(hostdns.ResolvconfHead, server+"\n"))
+	return own, errors.Join(
+		p.write(hostdns.ResolvconfLastHook, lastHook(p.o), hostfile.ModeScript),
+		p.write(hostdns.UpdateDir+"/berth", tailnetHook(own), hostfile.ModeScript),
+		p.extend(hostdns.ResolvconfHead, server))
 }
 
 // lenient ignores the status of the last program, since resolvconf fails when any hook does, such as that of an unbound
