@@ -16,8 +16,8 @@ const (
 
 func exists(h *hostdns.Host) bool { return h.Exists("/sys/class/net/" + link) }
 
-// resolvedRuns comes before resolvectl, which would start a service that the administrator has stopped.
-func resolvedRuns(ctx context.Context, h *hostdns.Host) bool {
+// ResolvedRuns comes before resolvectl, which would start a service that the administrator has stopped.
+func ResolvedRuns(ctx context.Context, h *hostdns.Host) bool {
 	_, err := h.Runner().Run(ctx, "", "systemctl", "is-active", "systemd-resolved")
 	return err == nil
 }
@@ -31,7 +31,7 @@ func setting(ctx context.Context, h *hostdns.Host, name string) []string {
 
 // Current returns the routes that are in force.
 func Current(ctx context.Context, h *hostdns.Host) []string {
-	if !exists(h) || !resolvedRuns(ctx, h) {
+	if !exists(h) || !ResolvedRuns(ctx, h) {
 		return nil
 	}
 	return setting(ctx, h, "domain")
@@ -45,13 +45,10 @@ func Server(at netip.AddrPort) string {
 	return at.String()
 }
 
-// Set makes resolved send the sorted routes to berth. The link exists only while there are some.
+// Set makes a running resolved send the sorted routes to berth. The link exists only while there are some.
 func Set(ctx context.Context, h *hostdns.Host, at netip.AddrPort, routes []string) error {
 	if len(routes) == 0 {
 		return Remove(ctx, h)
-	}
-	if !resolvedRuns(ctx, h) {
-		return nil // it writes its files when it starts, which brings the caller back
 	}
 	var commands [][]string
 	if !exists(h) {

@@ -142,7 +142,7 @@ func (k *keeper) keepRoutes(ctx context.Context, r *record.Record) error {
 		return routes.Remove(ctx, k.h)
 	}
 	inputs := routeInputs(k.h)
-	if inputs == "" || inputs == k.routedAt {
+	if inputs == "" || inputs == k.routedAt || !routes.ResolvedRuns(ctx, k.h) { // it writes its files before it is active
 		return nil
 	}
 	wanted, err := routes.Wanted(k.h)

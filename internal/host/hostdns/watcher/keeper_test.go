@@ -67,14 +67,18 @@ func TestKeeper_Routes(t *testing.T) {
 		w.pass(time.Hour)
 		return fmt.Sprint(w.Programs.Ran)
 	}
-	testutil.Equal(t, ran(`{}`), "[]")
+	const onlyLooked = "[systemctl is-active systemd-resolved]"
+	testutil.Equal(t, ran(`{}`), onlyLooked)
 	hosttest.Contains(t, ran(`{"Hosts": ["shop.lan."]}`), "ip link add veth-berth", "resolvectl domain veth-berth ~shop.lan")
 	w.Write("/sys/class/net/veth-berth", "")
 	w.Programs.Ran = nil
 	w.pass(poll)
 	testutil.Equal(t, len(w.Programs.Ran), 0)
-	testutil.Equal(t, ran(`{"Hosts": [`), "[]")
-	w.Programs.Reply["systemctl is-active"] = func([]string) (string, error) { return "", errors.New("inactive") }
-	testutil.Equal(t, ran(`{"Domains": ["example.com"]}`), "[systemctl is-active systemd-resolved]")
-	testutil.Equal(t, ran(`{}`), "[ip link del veth-berth]")
+	testutil.Equal(t, ran(`{"Hosts": [`), onlyLooked)
+	w.Programs.Reply["systemctl is-active"] = func([]string) (string, error) { return "", errors.New("activating") }
+	testutil.Equal(t, ran(`{"Domains": ["example.com"]}`), onlyLooked)
+	delete(w.Programs.Reply, "systemctl is-active")
+	w.pass(poll)
+	hosttest.Contains(t, fmt.Sprint(w.Programs.Ran), "resolvectl domain veth-berth ~example.com")
+	hosttest.Contains(t, ran(`{}`), "ip link del veth-berth")
 }
