@@ -63,17 +63,24 @@ func (s *Server) ReservedHosts() []string {
 	return matching(s.zones.hosts.recent.All(), s.zones.reserves)
 }
 
-// TakenHosts returns the next server's Config.FormerHosts and Config.FormerLabelHosts, sorted.
+// TakenHosts returns the next server's Config.FormerHosts and Config.FormerLabelHosts. The names that are claimed now
+// come first, because systemd-resolved takes only so many routes. Both parts are sorted.
 func (s *Server) TakenHosts() (all, fromLabels []string) {
 	z := &s.zones
 	b := &build{set: s.current(), zones: z}
 	isLabel := b.remoteClaims()
+	gone := map[string]bool{}
 	for _, name := range z.hosts.recent.All() {
-		if z.reserves(name) || !z.hosts.isAdded(name) && b.claimant(z.view(), name) != "" {
+		_, remote := isLabel[name]
+		claimed := b.claimant(z.view(), name) != ""
+		if z.reserves(name) || !z.hosts.isAdded(name) && claimed {
+			gone[name] = !claimed && !remote
 			isLabel[name] = z.hosts.recent.Claim(name).Label
 		}
 	}
 	all = slices.Sorted(maps.Keys(isLabel))
+	isGone := func(name string) bool { return gone[name] }
+	all = append(slices.DeleteFunc(slices.Clone(all), isGone), matching(all, isGone)...)
 	return all, matching(all, func(name string) bool { return isLabel[name] })
 }
 

@@ -125,3 +125,12 @@ func TestSharedName_AProposalDoesNotFollowItsCNAMEToAHost(t *testing.T) {
 	d.run("docs.my.test", label(proxied.Unserved))
 	d.want("docs.my.test", "A", "192.0.2.1")
 }
+
+func TestTakenHosts_LiveOnesComeFirst(t *testing.T) {
+	d := newOwnDomain(t)
+	d.run("blog", names("blog.my.test."))
+	d.run("git", names("git.my.test."))
+	d.run("blog")
+	all, _ := d.TakenHosts()
+	testutil.Equal(t, all, []string{"git.my.test.", "blog.my.test."})
+}
