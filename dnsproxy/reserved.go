@@ -63,18 +63,16 @@ func (s *Server) ReservedHosts() []string {
 	return matching(s.zones.hosts.recent.All(), s.zones.reserves)
 }
 
-// TakenHosts returns the next server's Config.FormerHosts and Config.FormerLabelHosts. The names that are claimed now
-// come first, because systemd-resolved takes only so many routes. Both parts are sorted.
+// TakenHosts returns the next server's Config.FormerHosts and Config.FormerLabelHosts. Live names come first, for resolved's routes.
 func (s *Server) TakenHosts() (all, fromLabels []string) {
 	z := &s.zones
 	b := &build{set: s.current(), zones: z}
 	isLabel := b.remoteClaims()
 	gone := map[string]bool{}
 	for _, name := range z.hosts.recent.All() {
-		_, remote := isLabel[name]
 		claimed := b.claimant(z.view(), name) != ""
 		if z.reserves(name) || !z.hosts.isAdded(name) && claimed {
-			gone[name] = !claimed && !remote
+			gone[name] = !claimed && b.remoteClaimant(name) == ""
 			isLabel[name] = z.hosts.recent.Claim(name).Label
 		}
 	}
