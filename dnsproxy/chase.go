@@ -7,6 +7,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostdns"
 
 	"github.com/miekg/dns"
 )
@@ -42,6 +43,9 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 		a.recs = append(a.recs, record{owner: owner, body: nameBody(dns.TypeCNAME, next.ttl, target)})
 		a.lead = len(a.recs)
 		sub := q.About(target, q.Type)
+		if sub.Src.Addr() == hostdns.LinkAddr { // only the alias is routed here, so its target may be forwarded
+			sub.Src = netip.AddrPortFrom(hostdns.OwnAddr, sub.Src.Port())
+		}
 		if q.Type == dns.TypeCNAME || q.Type == dns.TypeANY || seen[string(sub.Name())] || a.lead == maxChain {
 			return a
 		}

@@ -10,6 +10,8 @@ import (
 
 	"berth"
 	"berth/dnsproxy/dnstest"
+	"berth/dnsproxy/wire"
+	"berth/internal/host/hostdns"
 	"berth/internal/domains"
 	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
@@ -230,4 +232,19 @@ func TestNames_NoFallThrough(t *testing.T) {
 		}
 		resolve(name, "A", address)
 	}
+}
+
+func TestNames_FromResolvedsLinkOnlyTargetsAreForwarded(t *testing.T) {
+	u := dnstest.NewUpstream(t, testSOA, "nas.lan. 600 A 9.9.9.9")
+	c := newCatalog()
+	c.node("n1", "10.0.0.1")
+	c.add("n1", "shop", "nas.lan", 80, names("shop.lan."))
+	s := start(t, c, upstreams(u))
+	s.CatalogChanged([]berth.Change{{Host: "shop.lan."}})
+	link := &wire.Query{Src: netip.AddrPortFrom(hostdns.LinkAddr, 9)}
+
+	below := s.zones.plan(s.current(), link.About(newDomain("none.shop.lan").wire, dns.TypeA))
+	testutil.Equal(t, below.missing() && below.once, true)
+	alias := link.About(newDomain("shop.lan").wire, dns.TypeA)
+	testutil.Equal(t, s.zones.elsewhere(t.Context(), alias, s.zones.plan(s.current(), alias)).count(), 2)
 }

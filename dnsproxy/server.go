@@ -228,7 +228,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 		return nil, nil
 	}
 	set, now := s.current(), time.Now()
-	q.Loopback, q.Networks = q.Src.Addr().IsLoopback() || q.Src.Addr() == hostdns.OwnAddr, ""
+	q.Loopback, q.Networks = q.Src.Addr().IsLoopback() || q.Src.Addr() == hostdns.OwnAddr || q.Src.Addr() == hostdns.LinkAddr, ""
 	q.OnHost = q.Loopback || set.isOwn(q.Src.Addr())
 	if s.networks != nil && !q.Loopback {
 		q.Networks = s.networks(q.Src.Addr())

@@ -13,6 +13,7 @@ import (
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 	"berth/internal/dropin/dnsmasq"
+	"berth/internal/host/hostdns"
 	"berth/internal/proxied"
 	"berth/internal/text/servicename"
 
@@ -91,6 +92,9 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 func (z *zones) planWithin(scope hostScope, set *settings, q *wire.Query) plan {
 	seen := z.versions.all.Load()
 	p := set.static.dnsmasq.restrict(set, q, z.firstPlan(scope, set, q))
+	if p.route != nil && q.Src.Addr() == hostdns.LinkAddr { // systemd-resolved has routed the name here, and would do so again
+		p = plan{answer: (&build{set: set, zone: set.domain, at: -1}).nxdomain(), once: true}
+	}
 	if p.answer != nil && p.answer.version == nil { // a container may get the name
 		p.answer.version, p.answer.seen = &z.versions.all, seen
 	}
