@@ -103,6 +103,52 @@ func TestUserDomains_Resolved(t *testing.T) {
 		h.Sh(fault)
 		h.Await(addressOf("shop.lan") + " | grep -x " + h.IP)
 	}
+	lacks(t, h.Sh("resolvectl domain eth0 lan; berth host doctor"), "shop.lan")
+	h.Sh("systemctl kill -s STOP berth-watch; ip link del veth-berth")
+	h.Await("berth host doctor | grep 'does not route .*shop.lan'")
+	h.Sh("systemctl kill -s CONT berth-watch")
 	h.Sh("berth host install -yes -http-addr 127.0.0.1:1; grep '~example.org' /etc/systemd/resolved.conf.d/berth.conf")
+	h.Sh("berth host uninstall; ! ip link show veth-berth")
+}
+
+// siteServer has the names of a LAN. It is only reached through tlsProxy.
+const siteServer = "dnsmasq -k -z -R -a 127.0.9.53 --local=/lan/ --local=/internal/ --local=/example.org/ -A /example.com/192.0.2.99 " +
+	"--host-record=nas.lan,pc.office.lan,192.0.2.7 --mx-host=mail.lan,nas.lan"
+
+// TestUserDomains_ResolvedChanges gives resolved TLS after the installation, which needs the link.
+func TestUserDomains_ResolvedChanges(t *testing.T) {
+	l := lab.New(t)
+	h := l.Cluster(1, exampleImage, fmt.Sprintf(useResolved, l.Address(53), ""), "resolvectl domain eth0 lan")[0]
+	h.KeepRunning("site", siteServer)
+	h.Sh("berth domain add example.org; berth domain add home.internal")
+	startNamed(h, "shop", "shop.lan,mail.lan,office.lan,shop.example.org,shop.home.internal,*.apps.internal")
+	startNamed(h, "blog", "blog.lan")
+	h.Await("resolvectl domain veth-berth | grep blog.lan")
+
+	h.Sh("UPSTREAM=127.0.9.53" + tlsProxy + "; resolvectl dns eth0 127.0.8.53#dns.test; systemctl restart systemd-resolved")
+	h.Sh("berth host install -yes")
+	h.Await("resolvectl dns veth-berth | grep 169.254.53.53")
+	siteIsWhole := func() {
+		t.Helper()
+		for name, want := range map[string]string{"nas.lan": "192.0.2.7", "pc.office.lan": "192.0.2.7", "example.com": "192.0.2.99"} {
+			testutil.Equal(t, h.Sh(addressOf(name)), want)
+		}
+		h.Sh("resolvectl query -t MX mail.lan | grep nas.lan")
+		for _, name := range []string{"none.lan", "none.shop.lan", "none.shop.home.internal", "apps.internal"} {
+			h.Refuses("resolvectl query "+name, "not found") // a loop would end in a timeout or SERVFAIL
+		}
+	}
+	for _, event := range []string{"true", "systemctl restart systemd-resolved", "ip link del veth-berth"} {
+		h.Sh(event)
+		for _, name := range []string{"shop.lan", "shop.home.internal", "a.apps.internal"} {
+			h.Await(addressOf(name) + " | grep -x " + h.IP)
+		}
+		siteIsWhole()
+	}
+	h.Sh("berth host doctor | grep 'does not route mail.lan, office.lan, shop.example.org to'")
+	h.Sh("docker rm -f blog")
+	h.Await("resolvectl domain >/tmp/domains; ! grep blog.lan /tmp/domains")
+	h.Sh("systemctl stop berth")
+	siteIsWhole()
 	h.Sh("berth host uninstall; ! ip link show veth-berth")
 }

@@ -188,8 +188,8 @@ func resolverAdvice() string {
 	case !platform.Linux:
 		return thishost.PrintAdvice + "."
 	case r.Wrote(hostdns.LinkUnit):
-		return "With --link, systemd-resolved sends only " + r.Domain + " to berth. For other domains see " + page +
-			", and for that one run `berth host doctor`."
+		return "With --link, systemd-resolved sends only " + r.Domain + " and the private names that your DNS server lacks " +
+			"to berth. Run `berth host doctor`, and for other names see " + page + "."
 	case r.Wrote(hostdns.WatchUnit) && r.Mode == hostdns.Resolved:
 		return "systemd-resolved gets a new name within 10 s. If this lasts, see `berth host doctor` and `journalctl -u berth-watch`."
 	}

@@ -15,6 +15,7 @@ import (
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/hostdns/routes"
 	"berth/internal/host/resolvconf"
+	plaintext "berth/internal/text/plain"
 )
 
 // bypassesResolved reports whether berth has taken the place of resolved's servers, or queries them itself.
@@ -47,19 +48,23 @@ func (d *doctor) link() {
 	}
 }
 
-// userRoutes reports the domains of `berth domain` for which resolved may not use berth's response.
+// userRoutes reports the host names and the domains of `berth domain` for which resolved may not use berth's response.
 func (d *doctor) userRoutes(ctx context.Context) {
 	if d.r == nil || d.r.Mode != hostdns.Resolved || d.h.AddedDomains == nil {
 		return
 	}
 	search := resolvconf.Read(d.h.Path(hostdns.ResolvedReal)).Domains()
 	watched := routes.Current(ctx, d.h)
+	const manual = "see docs/host-dns.md#your-domains-under-systemd-resolved"
+	if names := routes.Missing(d.h, slices.Concat(watched, install.RoutedDomains(d.r)), search); len(names) > 0 {
+		d.note("if this lasts, "+manual, "systemd-resolved does not route %s to berth", plaintext.Some(names, 5, plaintext.Line))
+	}
 	for _, domain := range d.h.AddedDomains(ctx) {
 		contains := func(parent string) bool { return strings.HasSuffix("."+domain, "."+parent) }
 		switch {
+		case d.r.Wrote(hostdns.LinkUnit) && d.r.Wrote(hostdns.WatchUnit) && slices.ContainsFunc(domains.Shared, contains): // by name
 		case d.r.Wrote(hostdns.LinkUnit):
-			d.note("see docs/host-dns.md#your-domains-under-systemd-resolved",
-				"with the link %s, this host has berth's names in %s only if its DNS server forwards them", hostdns.LinkName, domain)
+			d.note(manual, "with the link %s, this host has berth's names in %s only if its DNS server forwards them", hostdns.LinkName, domain)
 		case slices.Contains(watched, domain):
 		case slices.Contains(install.RoutedDomains(d.r), domain):
 			if slices.Contains(search, domain) {

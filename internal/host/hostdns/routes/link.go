@@ -2,11 +2,16 @@ package routes
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"golang.org/x/net/dns/dnsmessage"
+
+	"berth/internal/domains"
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/probe"
 )
 
 const (
@@ -45,8 +50,8 @@ func Server(at netip.AddrPort) string {
 	return at.String()
 }
 
-// Set makes a running resolved send the sorted routes to berth. The link exists only while there are some.
-func Set(ctx context.Context, h *hostdns.Host, at netip.AddrPort, routes []string) error {
+// set makes resolved send the sorted routes to berth. The link exists only while there are some.
+func set(ctx context.Context, h *hostdns.Host, at netip.AddrPort, routes []string) error {
 	if len(routes) == 0 {
 		return Remove(ctx, h)
 	}
@@ -62,8 +67,14 @@ func Set(ctx context.Context, h *hostdns.Host, at netip.AddrPort, routes []strin
 	if !slices.Equal(setting(ctx, h, "domain"), routes) { // before the server, which would otherwise get all names
 		commands = append(commands, strings.Fields("resolvectl domain "+link+" ~"+strings.Join(routes, " ~")))
 	}
-	if !slices.Equal(setting(ctx, h, "dns"), []string{Server(at)}) {
-		commands = append(commands, []string{"resolvectl", "llmnr", link, "no"}, []string{"resolvectl", "dns", link, Server(at)})
+	settings := [][2]string{{"llmnr", "no"}}
+	if at == deadEnd {
+		settings = append(settings, [2]string{"dnsovertls", "no"}, [2]string{"dnssec", "no"})
+	}
+	for _, s := range append(settings, [2]string{"dns", Server(at)}) {
+		if !slices.Equal(setting(ctx, h, s[0]), s[1:]) {
+			commands = append(commands, []string{"resolvectl", s[0], link, s[1]})
+		}
 	}
 	for _, argv := range commands {
 		if _, err := h.Runner().Run(ctx, "", argv...); err != nil {
@@ -71,6 +82,37 @@ func Set(ctx context.Context, h *hostdns.Host, at netip.AddrPort, routes []strin
 		}
 	}
 	return nil
+}
+
+// deadEnd is where berth forwards nothing.
+var deadEnd = netip.AddrPortFrom(hostdns.LinkAddr, 53)
+
+// routeUnused is for --link, where berth forwards to resolved. Nothing can reach the upstreams' records at or below a route
+// there, so only the names that they deny get one. A public name gets none, because ACME adds records below it later.
+func (s served) routeUnused(ctx context.Context, h *hostdns.Host) error {
+	listens := slices.Contains(s.Addrs, deadEnd.String())
+	if !listens || !slices.Equal(setting(ctx, h, "dns"), []string{Server(deadEnd)}) { // a drop-in's routes were not tested
+		if err := Remove(ctx, h); err != nil || !listens {
+			return err
+		}
+	}
+	isPublic := func(host string) bool { return match(strings.TrimSuffix(host, "."), domains.Shared) == 0 }
+	wanted := served{Hosts: slices.DeleteFunc(s.Hosts, isPublic)}.routes(nil)
+	tested := Current(ctx, h)
+	limited, cancel := context.WithTimeout(ctx, probe.AskLimit) // the caller holds the lock
+	defer cancel()
+	var unanswered error
+	wanted = slices.DeleteFunc(wanted, func(name string) bool {
+		if slices.Contains(tested, name) {
+			return false
+		}
+		a, err := probe.Ask(limited, "udp", netip.AddrPortFrom(hostdns.StubListener, h.DNSPort()), name)
+		if err != nil || a.RCode == dnsmessage.RCodeServerFailure {
+			unanswered = errors.New("systemd-resolved cannot tell whether your DNS server has " + name)
+		}
+		return err != nil || a.RCode != dnsmessage.RCodeNameError
+	})
+	return errors.Join(set(ctx, h, deadEnd, wanted), unanswered)
 }
 
 // Remove ends all routes.

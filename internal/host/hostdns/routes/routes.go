@@ -5,14 +5,17 @@
 package routes
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
 	"berth/internal/domains"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/resolvconf"
 )
 
@@ -25,21 +28,55 @@ const (
 
 // served is the part of the standby's rules that names what the agent serves.
 type served struct {
+	Addrs   []string // that the agent has bound
 	Domains []string // of `berth domain`
-	Hosts   []string // the containers' host names; a wildcard begins with "*."
+	Hosts   []string // the containers' host names, live ones first; a wildcard begins with "*."
 }
 
-// Wanted returns the sorted routes for what the agent serves. Root acts on them, so the agent's file is not trusted.
-func Wanted(h *hostdns.Host) ([]string, error) {
-	var s served
+// read returns what the agent serves. Root acts on it, so the agent's file is not trusted.
+func read(h *hostdns.Host) (s served, err error) {
 	file, err := hostfile.ReadUpTo(h.Path(hostdns.StandbyRules), maxFile) // a link has no data
 	if err == nil {
 		err = json.Unmarshal(file.Data, &s)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", hostdns.StandbyRules, err)
+		return served{}, fmt.Errorf("read %s: %w", hostdns.StandbyRules, err)
 	}
-	return s.routes(resolvconf.Read(h.Path(hostdns.ResolvedReal)).Domains()), nil
+	return s, nil
+}
+
+// Update makes a running resolved route the agent's names.
+func Update(ctx context.Context, h *hostdns.Host, r *record.Record, at netip.AddrPort) error {
+	s, err := read(h)
+	if err != nil {
+		return err
+	}
+	if r.Wrote(hostdns.LinkUnit) {
+		return s.routeUnused(ctx, h)
+	}
+	return set(ctx, h, at, s.routes(resolvconf.Read(h.Path(hostdns.ResolvedReal)).Domains()))
+}
+
+// Missing returns the agent's host names that have no route, or a shorter one than a search domain.
+func Missing(h *hostdns.Host, inForce, search []string) (names []string) {
+	s, _ := read(h) // what this user cannot read is not examined
+	for _, host := range s.Hosts {
+		name, err := domains.Parse(strings.TrimPrefix(host, "*."))
+		if err == nil && match(name, inForce) < max(1, match(name, search)) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// match returns the length of the longest domain that is the name or contains it, or 0.
+func match(name string, list []string) (length int) {
+	for _, domain := range list {
+		if strings.HasSuffix("."+name, "."+domain) {
+			length = max(length, len(domain))
+		}
+	}
+	return length
 }
 
 // routes has whole domains first, because they also cover the names that are new, or beyond Max. For a search domain,

@@ -12,7 +12,7 @@ import (
 )
 
 func TestRoutes(t *testing.T) {
-	s := served{[]string{"example.com"}, []string{"*.apps.internal.", "a.example.com.", "shop.lan."}}
+	s := served{Domains: []string{"example.com"}, Hosts: []string{"*.apps.internal.", "a.example.com.", "shop.lan."}}
 	testutil.Equal(t, strings.Join(s.routes([]string{"an", "lan", "corp"}), " "), "a.example.com apps.internal example.com lan shop.lan")
 }
 
@@ -25,17 +25,24 @@ func TestRoutes_AtTheLimitEachNameStillHasOne(t *testing.T) {
 	testutil.Equal(t, s.routes([]string{"lan"})[Max-2:], []string{"lan", "z.example.org"})
 }
 
-func TestWanted_TrustsNothing(t *testing.T) {
+func TestRead_TrustsNothing(t *testing.T) {
 	b := hosttest.New(t)
 	b.Write(hostdns.StandbyRules, `{"Domains": ["a\nb", ".", "", "a b", "~x", "--help", "ok.example"], "Hosts": [".", "a..", "*."]}`)
-	got, err := Wanted(b.Host)
+	got, err := read(b.Host)
 	testutil.NoError(t, err)
-	testutil.Equal(t, got, []string{"ok.example"})
+	testutil.Equal(t, got.routes(nil), []string{"ok.example"})
 
 	b.Write("/secret", `{"Domains": ["secret"]}`)
 	b.Link(hostdns.StandbyRules, b.Path("/secret"))
-	hosttest.WantError(t, hosttest.ErrorOf(Wanted(b.Host)))
+	hosttest.WantError(t, hosttest.ErrorOf(read(b.Host)))
 	b.Remove(hostdns.StandbyRules)
 	testutil.NoError(t, syscall.Mkfifo(b.Path(hostdns.StandbyRules), 0o600))
-	hosttest.WantError(t, hosttest.ErrorOf(Wanted(b.Host)))
+	hosttest.WantError(t, hosttest.ErrorOf(read(b.Host)))
+}
+
+func TestMissing(t *testing.T) {
+	b := hosttest.New(t)
+	b.Write(hostdns.StandbyRules, `{"Hosts": ["*.apps.internal.", "a.example.com.", "a.office.example.com.", "a.corp.", "shop.lan.", "a b"]}`)
+	got := Missing(b.Host, []string{"apps.internal", "example.com", "corp"}, []string{"office.example.com", "corp"})
+	testutil.Equal(t, got, []string{"a.office.example.com", "shop.lan"})
 }

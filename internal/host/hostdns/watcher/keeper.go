@@ -134,10 +134,10 @@ func (k *keeper) repair(ctx context.Context, r *record.Record, conf resolvconf.F
 	return nil
 }
 
-// keepRoutes follows the agent's names. With --link, berth forwards to resolved, which would send routed names back.
+// keepRoutes follows the agent's names.
 func (k *keeper) keepRoutes(ctx context.Context, r *record.Record) error {
 	at, err := netip.ParseAddrPort(r.Address)
-	if err != nil || r.Mode != hostdns.Resolved || r.Wrote(hostdns.LinkUnit) {
+	if err != nil || r.Mode != hostdns.Resolved {
 		k.routedAt = ""
 		return routes.Remove(ctx, k.h)
 	}
@@ -145,11 +145,7 @@ func (k *keeper) keepRoutes(ctx context.Context, r *record.Record) error {
 	if inputs == "" || inputs == k.routedAt || !routes.ResolvedRuns(ctx, k.h) { // it writes its files before it is active
 		return nil
 	}
-	wanted, err := routes.Wanted(k.h)
-	if err == nil {
-		err = routes.Set(ctx, k.h, at, wanted)
-	}
-	if err == nil {
+	if err = routes.Update(ctx, k.h, r, at); err == nil {
 		k.routedAt = inputs
 	}
 	return err

@@ -27,9 +27,10 @@ type watched struct {
 }
 
 func newWatched(t *testing.T, prepare func(*hosttest.Bench), o install.Options) *watched {
-	w := &watched{Bench: hosttest.New(t), now: time.Now()}
+	w := &watched{Bench: hosttest.New(t)}
 	w.Now = func() time.Time { return w.now }
 	prepare(w.Bench)
+	w.now = time.Now() // the installation comes after the host's files
 	hosttest.UnderSystemd(w.Bench)
 	testutil.NoError(t, install.Apply(t.Context(), w.Host, o))
 	w.keeper = newKeeper(w.Host, slog.New(slog.NewTextHandler(w.Out, nil)))
@@ -71,6 +72,7 @@ func TestKeeper_AdoptsAnyWritersFile(t *testing.T) {
 			t.Run(fmt.Sprint(host, replaces), func(t *testing.T) {
 				w := newWatched(t, prepare, install.Options{})
 				w.Write(hostdns.DaemonJSON, "{}") // the administrator's business
+				w.pass(poll)
 				if w.Programs.Ran = nil; replaces {
 					w.Remove(conf)
 				}
