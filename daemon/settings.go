@@ -77,8 +77,8 @@ func ownNames(c *options.Config) []string {
 func dnsConfig(c *options.Config, log *slog.Logger) dnsproxy.Config {
 	out := c.DNS
 	out.Logger, out.Forward.ResolvConf = log, record.UpstreamsFile(out.Forward.ResolvConf)
-	if out.Access.Allow != nil { // the source of the host's own queries to that address
-		out.Access.Allow = append(slices.Clone(out.Access.Allow), netip.PrefixFrom(hostdns.OwnAddr, 32))
+	if out.Access.Allow != nil { // the sources of the host's own queries to these addresses
+		out.Access.Allow = append(slices.Clone(out.Access.Allow), netip.PrefixFrom(hostdns.OwnAddr, 32), netip.PrefixFrom(hostdns.LinkAddr, 32))
 	}
 	return out
 }

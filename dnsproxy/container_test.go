@@ -11,8 +11,8 @@ import (
 	"berth"
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/wire"
-	"berth/internal/host/hostdns"
 	"berth/internal/domains"
+	"berth/internal/host/hostdns"
 	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
 

@@ -81,8 +81,8 @@ func (l *Listeners) GuardPort53(dir string) {
 // Listen makes a DNS server that leaves port 53 to the program that has held it.
 func (l *Listeners) Listen(c dnsproxy.Config) (*dnsproxy.Server, error) {
 	c.Sockets = l.socketStore()
-	if hasPort53(l.Options) { // the address exists only if `berth host install` has added it
-		c.OptionalAddrs = append(slices.Clone(c.OptionalAddrs), hostdns.OwnAddr.String()+"/32:53")
+	if hasPort53(l.Options) { // the addresses exist only if `berth host install` has added them
+		c.OptionalAddrs = append(slices.Clone(c.OptionalAddrs), hostdns.OwnAddr.String()+"/32:53", hostdns.LinkAddr.String()+"/32:53")
 	}
 	if l.guard != nil {
 		c.Guard = l.guard

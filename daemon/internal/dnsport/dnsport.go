@@ -100,7 +100,7 @@ func (g *Guard) Filter(wanted, bound []string) []string {
 
 func onPort(addr string) (netip.Addr, bool) {
 	ap, err := netip.ParseAddrPort(addr)
-	return ap.Addr(), err == nil && ap.Port() == port && ap.Addr() != hostdns.OwnAddr // which is no other program's
+	return ap.Addr(), err == nil && ap.Port() == port && ap.Addr() != hostdns.OwnAddr && ap.Addr() != hostdns.LinkAddr // berth's alone
 }
 
 func (g *Guard) scopeOf(ip netip.Addr) scope {

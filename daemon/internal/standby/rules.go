@@ -31,7 +31,7 @@ type Rules struct {
 
 	// Services are sorted, and in lower case. Other short names are the site's.
 	Services []string
-	// Hosts are the complete names of containers, such as "*.apps.internal.", sorted.
+	// Hosts are the complete names of containers, such as "*.apps.internal.". Live ones come first.
 	Hosts []string `json:",omitempty"`
 	// LabelHosts are those of them that come from proxy labels.
 	LabelHosts []string `json:",omitempty"`
