@@ -60,14 +60,20 @@ type Set []firewall
 // Find returns the active firewalls. One that cannot be listed is missing.
 func Find(run Run) Set {
 	// The kernel has two filters for iptables, and the program of that name manages only one of them.
-	onNftables, other := "iptables", Set(nil)
+	nftSuffix := ""
 	if version, _ := run("iptables", "-V"); strings.Contains(version, "legacy") {
-		onNftables = "iptables-nft"
-		other = findIptables(run, onNftables)
-	} else if tables, _ := run("cat", "/proc/net/ip_tables_names"); strings.Contains(tables, "filter") { // listing would create it
-		other = findIptables(run, "iptables-legacy")
+		nftSuffix = "-nft"
 	}
-	return slices.Concat(findUFW(run), findFirewalld(run), findIptables(run, "iptables"), other, findNftables(run, onNftables))
+	found := slices.Concat(findUFW(run), findFirewalld(run))
+	for _, family := range []string{"ip", "ip6"} {
+		found = append(found, findIptables(run, family+"tables")...)
+		if nftSuffix != "" {
+			found = append(found, findIptables(run, family+"tables-nft")...)
+		} else if tables, _ := run("cat", "/proc/net/"+family+"_tables_names"); strings.Contains(tables, "filter") { // listing would create it
+			found = append(found, findIptables(run, family+"tables-legacy")...)
+		}
+	}
+	return append(found, findNftables(run, nftSuffix)...)
 }
 
 // Allow returns the commands that add the rules, indented and ready for a shell. Lines for a file come last, under a

@@ -132,3 +132,21 @@ func FuzzFind(f *testing.F) {
 		}
 	})
 }
+
+func TestFind_EachFamilyHasItsOwnRules(t *testing.T) {
+	const (
+		drop, insert = "-P INPUT DROP\n", " -I INPUT -d 2001:db8::1 -j ACCEPT"
+		ufw          = drop + "-N ufw6-user-input\n-A INPUT -j ufw6-before-input\n"
+	)
+	for want, host := range map[string]map[string]string{
+		"":                                    {"iptables -w -S": drop},
+		"ip6tables" + insert:                  {"ip6tables -w -S": drop, "ip6tables -w -S INPUT": "", "nft list ruleset": table("ip6 filter", "INPUT", "drop")},
+		"ip6tables-legacy" + insert:           {"cat /proc/net/ip6_tables_names": "filter\n", "ip6tables-legacy -w -S": drop},
+		"ufw allow in to 2001:db8::1":         {"iptables -w -S ufw-user-input": "", "ip6tables -w -S": ufw},
+		"ufw prepend allow in to 2001:db8::1": {"iptables -w -S ufw-user-input": "", "ip6tables -w -S ufw6-user-input": "-j DROP"},
+	} {
+		found := Find(outputs(host))
+		testutil.Equal(t, strings.Join(withoutHeadings(found.Allow(Rule{To: netip.MustParseAddr("2001:db8::1")})), "\n"), want)
+		testutil.Equal(t, strings.Contains(found.Allow(query), "ip6"), false)
+	}
+}

@@ -14,6 +14,8 @@ func findUFW(run Run) Set {
 	if err != nil {
 		return nil
 	}
+	rules6, _ := run("ip6tables", "-w", "-S", "ufw6-user-input")
+	rules += rules6
 	allow := "ufw allow in"
 	if strings.Contains(rules, "-j DROP") || strings.Contains(rules, "-j REJECT") {
 		allow = "ufw prepend allow in" // the first rule that matches decides
@@ -44,16 +46,19 @@ func findUFW(run Run) Set {
 // findIptables finds the rules that the administrator has added with program, beside those of ufw and firewalld.
 func findIptables(run Run, program string) Set {
 	rules, err := run(program, "-w", "-S")
+	rules = strings.ReplaceAll(rules, " ufw6-", " ufw-") // ufw has the same chains for IPv6
 	drops := func(chain string) bool { return chainDrops(beforeFrontend(rules, chain), chain, map[string]bool{}) }
 	if err != nil || !drops("INPUT") && !drops("OUTPUT") {
 		return nil
 	}
 	heading := program + "; for now: save the rules afterwards, for example with netfilter-persistent"
 	return Set{{heading, func(r Rule) []string {
-		if !drops(iptablesWords[r.Direction].chain) {
+		chain := iptablesWords[r.Direction].chain
+		otherFamily := r.To.IsValid() && r.To.Is6() != strings.HasPrefix(program, "ip6")
+		if otherFamily || !drops(chain) {
 			return nil
 		}
-		return iptablesCommands(program, r)
+		return plain.Each(iptablesRules(r), func(rule string) string { return program + " -I " + chain + rule })
 	}}}
 }
 
@@ -101,13 +106,6 @@ func chainDrops(rules, chain string, seen map[string]bool) bool {
 		}
 	}
 	return false
-}
-
-func iptablesCommands(program string, r Rule) []string {
-	if r.To.Is6() {
-		program = strings.Replace(program, "ip", "ip6", 1)
-	}
-	return plain.Each(iptablesRules(r), func(rule string) string { return program + " -I " + iptablesWords[r.Direction].chain + rule })
 }
 
 var iptablesWords = [...]struct{ chain, iface, addr, port string }{

@@ -20,8 +20,8 @@ var (
 type nftChain struct{ family, table, name, hook string }
 
 // findNftables finds the input and output chains of tables that drop packets. An accept ends only its own chain, so each needs
-// the rule. iptables is the program that manages the kernel's nftables in the syntax of iptables.
-func findNftables(run Run, iptables string) Set {
+// the rule. suffix selects the variant of iptables and ip6tables that manages the kernel's nftables.
+func findNftables(run Run, suffix string) Set {
 	ruleset, _ := run("nft", "list", "ruleset") // no nft: no tables
 	var chains []nftChain
 	for _, table := range nftTable.FindAllStringSubmatch(ruleset, -1) {
@@ -36,7 +36,7 @@ func findNftables(run Run, iptables string) Set {
 	forFile, others := findNftFile(chains)
 	var found Set
 	for _, c := range chains {
-		if c.belongsTo(iptables, run) {
+		if c.belongsTo(c.family+"tables"+suffix, run) {
 			continue
 		}
 		heading := "nftables; for now"
