@@ -23,7 +23,9 @@ func (l *loader) definitions() {
 }
 
 func hasToken(services []berth.ServiceDefinition, checks []berth.CheckDefinition) bool {
-	return slices.ContainsFunc(services, func(s berth.ServiceDefinition) bool { return s.Token != "" }) ||
+	inCheck := func(c *berth.CheckDefinition) bool { return c != nil && c.Token != "" }
+	inService := func(s berth.ServiceDefinition) bool { return s.Token != "" || slices.ContainsFunc(s.Checks, inCheck) }
+	return slices.ContainsFunc(services, inService) ||
 		slices.ContainsFunc(checks, func(c berth.CheckDefinition) bool { return c.Token != "" })
 }
 

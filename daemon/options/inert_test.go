@@ -67,6 +67,9 @@ func TestLoad_KeysWithoutEffectWarn(t *testing.T) {
 		"acl: {enabled: true}":                        "acl.enabled needs encrypt, or tls.internal_rpc with verify_incoming",
 		"service: {name: a, token: x}":                "the token of services and checks is ignored",
 		"check: {name: a, ttl: 1s, token: x}":         "the token of services and checks is ignored",
+
+		"service: {name: a, check: {ttl: 1s, token: x}}": "the token of services and checks is ignored",
+
 		"acl_agent_token: x":                          "acl_agent_token is ignored: agents need no token",
 		"acl_default_policy: deny":                    "",
 		"version: '1.21'":                             "version is ignored: the program knows its own",
