@@ -174,6 +174,8 @@ func (l *locator) mode(p Port, bound bool) string {
 	return addressInternal
 }
 
+const onlyIPv4Detail = "published on IPv4 only, and the host has only IPv6"
+
 // published turns bindings into targets. Each address stays with its port: they may differ between IPv4 and IPv6.
 func (l *locator) published(p Port, bound []Socket) ([]target, string, string) {
 	usable, loop := l.usable(bound)
@@ -187,7 +189,7 @@ func (l *locator) published(p Port, bound []Socket) ([]target, string, string) {
 		case onlyIPv6(bound):
 			return nil, reasonNoAddress, "published on [::] only, and the host has no routable IPv6 address; set advertise_addr_ipv6"
 		case l.host.IPv6.IsValid():
-			return nil, reasonNoAddress, "published on IPv4 only, and the host has only IPv6; publish it on [::]"
+			return nil, reasonNoAddress, onlyIPv4Detail
 		}
 		return nil, reason, detail
 	}

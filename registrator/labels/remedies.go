@@ -1,6 +1,7 @@
 package labels
 
 import (
+	"fmt"
 	"slices"
 
 	"berth"
@@ -40,6 +41,9 @@ func (b *builder) adviseOnPort(rep *berth.PortReport, onLoopback bool) berth.Adv
 			a.Remedy += " If it is for this host alone, remove the variable " + name.name + "."
 		}
 		return a
+	case rep.Detail == onlyIPv4Detail:
+		return berth.Advice{Title: advices[reasonNoAddress].Title, Remedy: "Publish the port on the host's IPv6 address.",
+			Try: fmt.Sprintf("docker run -p '[%s]:%d:%s' ...", b.host.IPv6, p.Number, p)}
 	case rep.Reason != reasonNotPublished:
 	case len(b.net.Wanted[p]) > 0 && b.onlyInternalNetworks():
 		return berth.Advice{Title: "The container is only in an internal network",
