@@ -60,7 +60,7 @@ func engineName(ctx context.Context, cfg registrator.Config) (string, error) {
 	if _, err := engine.Ping(ctx); err != nil {
 		return "", err
 	}
-	info, err := engine.Info(ctx)
+	info, err := dockerapi.Info(ctx, engine)
 	if err != nil || info.Name == "" {
 		return "", ctx.Err()
 	}

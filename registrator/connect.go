@@ -1,6 +1,7 @@
 package registrator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,6 +48,7 @@ type watcher struct {
 	sawStopped  bool      // findFailedStarts is done
 	workedUntil time.Time // the end of the last connection that listed the containers and did not fail at once
 	outage      logs.Outage
+	failing     *cache[time.Time] // of the last client, since a server error in the handshake ends its connection
 }
 
 // Messages from the watcher to the loop.
@@ -186,12 +188,15 @@ func (w *watcher) handshake(ctx context.Context, eng *engine, ep engineEndpoint)
 	hctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if err := eng.negotiate(hctx); err != nil {
+		w.failing = nil
 		err = fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, w.dialError(ctx, ep, err))
 		if ep.from == fromDefault {
 			err = fmt.Errorf("%w: %w", errNoSocket, err)
 		}
 		return engineInfo{}, err
 	}
+	w.failing = cmp.Or(w.failing, eng.failing)
+	eng.failing = w.failing
 	info, err := eng.info(hctx)
 	if err != nil {
 		return info, fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, err)

@@ -26,7 +26,7 @@ type inspected struct {
 	dns, dnsSearch []string // its own, not the engine's
 
 	hasRestartPolicy bool
-	serviceLate      bool // the manager has not shown the task's service in time
+	serviceLate      bool // the request for the task's service timed out, or got a server error
 
 	startPeriod   time.Duration // of its HEALTHCHECK
 	probeInterval time.Duration // likewise

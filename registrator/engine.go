@@ -24,9 +24,9 @@ import (
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/client"
-	"github.com/docker/docker/errdefs"
 
 	agentclient "berth/internal/client"
+	"berth/internal/dockerapi"
 	"berth/internal/host/platform"
 	"berth/internal/text/textfile"
 	"berth/registrator/internal/proxylabels"
@@ -49,7 +49,7 @@ type engine struct {
 
 	routings  cache[labels.Routing]
 	images    cache[*imageSettings]
-	failing   cache[time.Time] // when an object's server errors began; zero: it has none
+	failing   *cache[time.Time] // when an object's server errors began; zero: it has none
 	libpodURL string
 }
 
@@ -93,7 +93,7 @@ func newEngine(ep engineEndpoint, dial dialFunc, detail bool) (*engine, error) {
 	case strings.HasPrefix(ep.host, "tcp:"):
 		tr.DialContext = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext
 	}
-	e := &engine{cli: cli, detail: detail, libpodURL: libpodURL(ep)}
+	e := &engine{cli: cli, detail: detail, failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
 	hc.Transport = dateReader{tr, e} // replaces the tracing of Docker's library
 	return e, nil
 }
@@ -140,6 +140,8 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 	}
 	inf, err := e.fullInfo(ctx)
 	switch {
+	case errors.As(err, new(*url.Error)) || e.transient(ctx, "/info", err):
+		return out, err
 	case err == nil:
 		out.id, out.version, out.rootless = inf.ID, inf.ServerVersion, inf.Rootless
 		if !platform.Linux && inf.OSType == "linux" {
@@ -151,14 +153,12 @@ func (e *engine) info(ctx context.Context) (engineInfo, error) {
 		for _, o := range inf.SecurityOptions {
 			out.rootless = out.rootless || strings.Contains(o, "name=rootless")
 		}
-	case errors.As(err, new(*url.Error)) || ctx.Err() != nil:
-		return out, err
 	}
 	ver, err := e.cli.ServerVersion(ctx)
+	if e.transient(ctx, "/version", err) {
+		return out, err
+	}
 	if err != nil {
-		if client.IsErrConnectionFailed(err) || ctx.Err() != nil {
-			return out, err
-		}
 		return out, nil
 	}
 	out.version = ver.Version
@@ -263,17 +263,13 @@ func unanswered(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || client.IsErrConnectionFailed(err))
 }
 
-// serverErrorWait is how long an engine's errors about an image or a network may delay a registration.
-const serverErrorWait = 10 * time.Second
-
-// transient reports whether a request for the optional details of an object is worth repeating, with the whole inspect.
+// transient reports whether a request for optional details is worth repeating, with the whole inspect or handshake.
 // Other errors leave the details out: socket proxies deny them, and a corrupt image fails for good.
 func (e *engine) transient(ctx context.Context, id string, err error) bool {
 	if unanswered(ctx, err) {
 		return true
 	}
-	// The library has no class for 502 and 504, so this names the errors that are final.
-	if err == nil || errdefs.IsNotFound(err) || errdefs.IsForbidden(err) || errdefs.IsUnauthorized(err) {
+	if dockerapi.Final(err) {
 		e.failing.put(id, time.Time{})
 		return false
 	}
@@ -282,7 +278,7 @@ func (e *engine) transient(ctx context.Context, id string, err error) bool {
 		since = time.Now()
 		e.failing.put(id, since)
 	}
-	return time.Since(since) < serverErrorWait
+	return time.Since(since) < dockerapi.ServerErrorWait
 }
 
 // inspect returns the container, or errGone. ref is an ID or a name.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/client"
+	"github.com/docker/docker/errdefs"
 
 	"berth/internal/backoff"
 )
@@ -24,8 +25,8 @@ const (
 	stopPollRest   = 20 // the pause aims at so many times as long as the list took
 )
 
-// errNoLibpod means that Podman's own API refused a request, as behind a socket proxy.
-var errNoLibpod = errors.New("podman's API refused the request")
+// errStatus means that getJSON got a status other than 200, as behind a socket proxy.
+var errStatus = errors.New("the engine refused the request")
 
 // libpodURL is the base of Podman's own API. The Docker-compatible one does not show pods.
 func libpodURL(ep engineEndpoint) string {
@@ -67,7 +68,11 @@ func (e *engine) getJSON(ctx context.Context, base, path string, into any) error
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%w: %s: %s", errNoLibpod, path, resp.Status)
+		err = fmt.Errorf("%w: %s: %s", errStatus, path, resp.Status)
+		if resp.StatusCode < http.StatusInternalServerError {
+			return errdefs.Forbidden(err)
+		}
+		return err
 	}
 	return json.NewDecoder(resp.Body).Decode(into)
 }

@@ -13,7 +13,8 @@ func (e *engine) addSiblings(ctx context.Context, c *inspected) error {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	if e.podman.Load() {
-		if err := e.addPod(ctx, c); err != nil && !errors.Is(err, errNoLibpod) {
+		err := e.addPod(ctx, c)
+		if e.transient(ctx, c.ID, err) || err != nil && !errors.Is(err, errStatus) {
 			return err
 		}
 	}

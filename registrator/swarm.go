@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"berth/internal/dockerapi"
 	"berth/registrator/labels"
 )
 
@@ -67,7 +68,7 @@ func (e *engine) addService(ctx context.Context, c *inspected) {
 	service, _, err := e.cli.ServiceInspectWithRaw(ctx, c.Labels[swarmServiceID], swarm.ServiceInspectOptions{})
 	if err != nil {
 		if !strings.Contains(err.Error(), "not a swarm manager") {
-			c.Task.Refusal, c.serviceLate = err.Error(), ctx.Err() != nil
+			c.Task.Refusal, c.serviceLate = err.Error(), !dockerapi.Final(err)
 		}
 		return
 	}

@@ -86,8 +86,9 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	list, err := eng.listBridges(ctx)
+	transient := eng.transient(ctx, "/networks", err)
 	if err != nil {
-		if !unanswered(ctx, err) && !w.bridgesRefused.Swap(true) {
+		if !transient && !w.bridgesRefused.Swap(true) {
 			w.log.Warn("docker does not list its networks", "remedy", "allow NETWORKS in the socket proxy")
 		}
 		return err

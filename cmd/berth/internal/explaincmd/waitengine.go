@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
+	"berth/internal/dockerapi"
 	"berth/registrator"
 )
 
@@ -44,7 +45,7 @@ func openWaitEngine(e *cli.Env) *waitEngine {
 	}
 	ctx, cancel := context.WithTimeout(e.Ctx, lookLimit)
 	defer cancel()
-	info, err := api.Info(ctx)
+	info, err := dockerapi.Info(ctx, api)
 	if err != nil {
 		_ = api.Close()
 		return nil

@@ -1,0 +1,32 @@
+package dockerapi
+
+import (
+	"context"
+	"time"
+
+	"github.com/docker/docker/api/types/system"
+	"github.com/docker/docker/client"
+	"github.com/docker/docker/errdefs"
+
+	"berth/internal/backoff"
+)
+
+// ServerErrorWait is how long a client waits for an engine's errors to pass, before it does without optional details.
+const ServerErrorWait = 10 * time.Second
+
+// Final reports whether repeating a request would change nothing. It names those errors because the library has no
+// class for 502 and 504.
+func Final(err error) bool {
+	return err == nil || errdefs.IsNotFound(err) || errdefs.IsForbidden(err) || errdefs.IsUnauthorized(err)
+}
+
+// Info requests /info, and repeats that after a server error.
+func Info(ctx context.Context, engine *client.Client) (system.Info, error) {
+	var pause backoff.Backoff
+	for began := time.Now(); ; {
+		info, err := engine.Info(ctx)
+		if Final(err) || client.IsErrConnectionFailed(err) || time.Since(began) > ServerErrorWait || pause.Wait(ctx) != nil {
+			return info, err
+		}
+	}
+}
