@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
+	"berth/internal/wanaddr"
 
 	"github.com/miekg/dns"
 )
@@ -119,7 +120,7 @@ func (b *build) instance(e *berth.HealthEntry) (instance, bool) {
 	in := instance{node: e.Node.Name, own: e.Service.Address != "", way: b.asker.Way(e.Service, b.qtype == dns.TypeSRV)}
 	var plain, t4, t6 string
 	switch {
-	case in.way.Address != e.Service.Address:
+	case in.way.Address != e.Service.Address, b.qtype == dns.TypeSRV && e.Service.TaggedAddresses[wanaddr.SRVTag].Address != "":
 		plain = in.way.Address
 	case in.own:
 		plain = e.Service.Address

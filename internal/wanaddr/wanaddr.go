@@ -19,6 +19,9 @@ const (
 	DNS             // the tagged addresses from which records are made are translated too
 )
 
+// SRVTag marks an instance in the view DNS whose SRV target is its Address, even beside one of the other family.
+const SRVTag = "berth-wan-srv"
+
 // addresses are a main address and one of each family. Any of them may be empty.
 type addresses struct{ main, v4, v6 string }
 
@@ -38,7 +41,7 @@ func outside(address string, tag func(string) string) addresses {
 		if is(parse(tag("wan"))) {
 			return cmp.Or(wan("wan"+suffix), tag("wan"))
 		}
-		if lan := parse(tag("lan" + suffix)); lan.IsGlobalUnicast() && !lan.IsPrivate() {
+		if lan := parse(cmp.Or(tag("lan"+suffix), tag("wan"), address)); is(lan) && lan.IsGlobalUnicast() && !lan.IsPrivate() {
 			return cmp.Or(wan("wan"+suffix), lan.String())
 		}
 		return wan("wan" + suffix)
@@ -71,11 +74,13 @@ func (v View) Instance(n *berth.Node, s *berth.ServiceInstance) *berth.ServiceIn
 	out, tags := *s, map[string]berth.ServiceAddress{}
 	maps.Copy(tags, s.TaggedAddresses)
 	wan := outside(s.Address, func(name string) string { return tags[name].Address })
-	if s.Address == "" && wan.main == "" && v == DNS {
-		wan = ofNode(n) // an SRV target then holds the address, and means the same at every resolver
+	if s.Address == "" && tags["wan"].Address == "" && v == DNS {
+		node := ofNode(n) // an SRV target then holds the address, and means the same at every resolver
+		wan = addresses{cmp.Or(wan.main, node.main), cmp.Or(wan.v4, node.v4), cmp.Or(wan.v6, node.v6)}
 	}
 	if wan.main != "" {
 		out.Address = wan.main
+		tags[SRVTag] = berth.ServiceAddress{Address: wan.main}
 		tags["lan_ipv4"], tags["lan_ipv6"] = berth.ServiceAddress{Address: wan.v4}, berth.ServiceAddress{Address: wan.v6}
 	} else if s.Meta[berth.MetaSource] == berth.SourceDocker { // published ports are registered with the host's address
 		out.Address = throughHost(n, s.Address)
