@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/dockertest"
@@ -39,6 +40,13 @@ func TestNAT_ARequestCrossesTwoDatacenters(t *testing.T) {
 	docker.env = append(docker.env, "DOCKER_HOST="+engine.Host())
 	engine.Docker("run", "-d", "-p", "8080:8080", "-l", "SERVICE_8080_NAME=web", "-l", "SERVICE_8080_HOSTS=shop.lan",
 		dockertest.Image, "-name", "web in the west", "8080")
+	callerEngine := dockertest.StartIn(t, caller.netns)
+	caller.env = append(caller.env, "DOCKER_HOST="+callerEngine.Host())
+	caller.sh(`echo 1 >/proc/sys/net/ipv4/ip_forward
+		nft 'add table ip engine
+		add chain ip engine out { type nat hook postrouting priority 100; }
+		add rule ip engine out iifname docker0 masquerade'`) // a test's engine adds no rules
+	bridge := strings.TrimSpace(caller.says(`ip -4 -o address show docker0 | grep -oP 'inet \K[0-9.]+'`, "^10"))
 	for _, m := range []*machine{caller, west} {
 		m.sh("echo 'translate_wan_addrs: true' >>/etc/berth/wan.yaml")
 	}
@@ -60,6 +68,7 @@ func TestNAT_ARequestCrossesTwoDatacenters(t *testing.T) {
 	caller.sh("echo nameserver 127.0.0.1 >/etc/resolv.conf")
 	for _, name := range []string{"web.service.west.consul", "docker.node.west.consul", "any.query.consul", "web.service.consul", "shop.lan"} {
 		caller.await(curl+"http://"+name+":8080", "web in the west")
+		caller.await("docker run --rm --dns "+bridge+" "+dockertest.Image+" -get http://"+name+":8080", "web in the west")
 		east.await("berth resolve "+name, `10\.9\.0\.2`)
 	}
 	caller.says("berth resolve web.service.west.consul SRV", `8080 c6336402\.addr\.west`)
