@@ -161,21 +161,17 @@ func printRecords(e *cli.Env, c serviceurl.Client) {
 	}
 	e.Printf("")
 	e.Paragraph("From ", c.Who)
-	field(e, recordTypes(c.A)+" records", addresses)
+	label := "A records"
+	if slices.ContainsFunc(c.A, func(a string) bool { return strings.Contains(a, ":") }) {
+		label = "AAAA records"
+		if slices.ContainsFunc(c.A, func(a string) bool { return !strings.Contains(a, ":") }) {
+			label = "A/AAAA records"
+		}
+	}
+	field(e, label, addresses)
 	field(e, "SRV records", list(c.SRV, c.MoreSRV))
 	fields(e, "Why", c.Choice)
 	fields(e, "Warning", c.Warnings)
-}
-
-// recordTypes names the types of the records that hold the addresses.
-func recordTypes(addresses []string) string {
-	switch {
-	case !slices.ContainsFunc(addresses, func(a string) bool { return strings.Contains(a, ":") }):
-		return "A"
-	case slices.ContainsFunc(addresses, func(a string) bool { return !strings.Contains(a, ":") }):
-		return "A/AAAA"
-	}
-	return "AAAA"
 }
 
 // verdict is how this host's programs can call a service, after all that the command has tried.
