@@ -82,7 +82,8 @@ func (s *service) route(t target) Route {
 		r.Refused = "the program in the container does not listen on this port, or listens on 127.0.0.1 only"
 		if t.onlyIPv6() {
 			r.Refused += "; in a Docker network with IPv6, it has to listen on :: and not on 0.0.0.0"
-			r.Silent += "; unless the container's network has IPv6, that host's firewall has to admit the port as input"
+			r.Silent += "; unless the container's network has IPv6, that host's firewall has to admit the port as input: " +
+				"`berth host doctor` on " + node + " prints the rule"
 		}
 	}
 	if s.proxied {

@@ -55,7 +55,43 @@ func TestIPv6Only(t *testing.T) {
 	h3.Refuses(doc.Script("docker run"))
 	h3.Sh("berth explain web | tr -s ' \n' ' ' | grep 'no IPv6: bridge'")
 
-	h2.Sh("iptables -A INPUT -i eth0 -j DROP; ip6tables -A INPUT -i docker0 -p tcp -j DROP")
+	h2.Sh("ip6tables -A INPUT -i docker0 -p tcp -j DROP")
 	h2.FollowRules(h2.Refuses("berth host doctor", "["+prefix+"2]:8080"))
 	h2.Sh("berth host doctor; docker run --rm berth-webapp -get http://host-2.node.consul:8080")
+}
+
+// TestIPv6Only_PublishedPorts calls a container in a network without IPv6 from another host, through each firewall.
+func TestIPv6Only_PublishedPorts(t *testing.T) {
+	l := lab.New(t)
+	caller, h := l.NewHost(1), l.NewHost(2)
+	lab.Must(t, "make", "deb", "example-image", "DIST="+l.Shared, "GZIP_LEVEL=0")
+	for i, h := range []*lab.Host{caller, h} {
+		h.Await("docker info")
+		h.Sh(fmt.Sprintf(onlyIPv6, fmt.Sprint("2001:db8::", i+1), "2001:db8::53"))
+		h.Sh("docker load -i /shared/berth-webapp.tar; apt-get install -y /shared/berth_*.deb")
+	}
+	caller.Sh("ip address add 2001:db8::53/64 dev eth0 nodad preferred_lft 0")
+	caller.KeepRunning("upstream", "/usr/sbin/dnsmasq -k --no-resolv --local=/#/ --host-record=example.com,2001:db8::80 "+
+		"--bind-interfaces --listen-address=2001:db8::53")
+	token := l.ClientToken(caller.Sh("berth init -yes -advertise 2001:db8::1"))
+	h.Sh("berth init -yes -join " + token)
+
+	const run, curl = "docker run -d -l SERVICE_8080_NAME=web ", "curl -sSf -m 2 http://web.service.consul:8080"
+	h.Sh(run + "--name old -p 0.0.0.0:8081:8080 berth-webapp 8080")
+	h.Await(`berth explain old | grep -F -e "-p '[2001:db8::2]:8080:8080"`)
+	h.Sh("docker rm -f old; " + run + "-p '[2001:db8::2]:8080:8080' berth-webapp 8080")
+	caller.Await(curl)
+	caller.Sh("berth explain web | grep '^AAAA records: *2001:db8::2'")
+	h.Sh("! berth host doctor | grep 'other hosts'")
+
+	for _, enable := range []string{
+		"ip6tables -A INPUT -i eth0 -p tcp --dport 8080 -j DROP",
+		"ip6tables -F INPUT; ufw allow 8301; ufw allow 53; " + lab.EnableUFW,
+	} {
+		h.Sh(enable)
+		caller.Refuses(curl, "(28)")
+		caller.Sh("berth explain web | tr -s ' \n' ' ' | grep 'berth host doctor. on host-2'")
+		h.FollowRules(h.Sh("berth host doctor"))
+		caller.Sh(curl)
+	}
 }

@@ -104,6 +104,25 @@ func (p bridgeProbe) report(results []bridgeResult) *Report {
 	return &Report{queries, requests}
 }
 
+// proxiedPorts gives the rules for instances at an IPv6 address whose containers have none. docker-proxy accepts their
+// connections, which are input even from other hosts. The finding is a note, since only another host can test that.
+func (p bridgeProbe) proxiedPorts(bridges []bridge) []hostdns.Finding {
+	var rules []firewall.Rule
+	for _, at := range p.instances {
+		proxied := func(b bridge) bool { return !b.gateway6.IsValid() && slices.Contains(b.published, at.Port()) }
+		if at.Addr().Is6() && slices.ContainsFunc(bridges, proxied) {
+			rules = append(rules, firewall.Rule{To: at.Addr(), Port: at.Port()})
+		}
+	}
+	commands := p.firewalls.Allow(rules...)
+	if commands == "" {
+		return nil
+	}
+	return []hostdns.Finding{{Level: hostdns.Warn, Kind: problems.KindFirewall, Note: true,
+		Text: "a firewall may keep other hosts from the published ports of Docker networks without IPv6",
+		Fix:  "unless `berth explain` on another host connects, open them; these rules admit any source:\n" + commands}}
+}
+
 func untested(where string, why error) hostdns.Finding {
 	return hostdns.Finding{Level: hostdns.Warn, Note: true,
 		Text: fmt.Sprintf("no query was sent from %s, which a firewall may block: %v", where, why)}
