@@ -147,6 +147,6 @@ func TestFind_EachFamilyHasItsOwnRules(t *testing.T) {
 	} {
 		found := Find(outputs(host))
 		testutil.Equal(t, strings.Join(withoutHeadings(found.Allow(Rule{To: netip.MustParseAddr("2001:db8::1")})), "\n"), want)
-		testutil.Equal(t, strings.Contains(found.Allow(query), "ip6"), false)
+		testutil.Equal(t, strings.Contains(found.Allow(query, Rule{Port: 8301}), "ip6"), false)
 	}
 }

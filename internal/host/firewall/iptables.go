@@ -54,8 +54,8 @@ func findIptables(run Run, program string) Set {
 	heading := program + "; for now: save the rules afterwards, for example with netfilter-persistent"
 	return Set{{heading, func(r Rule) []string {
 		chain := iptablesWords[r.Direction].chain
-		otherFamily := r.To.IsValid() && r.To.Is6() != strings.HasPrefix(program, "ip6")
-		if otherFamily || !drops(chain) {
+		bothFamilies := r.Direction == Out && !r.To.IsValid() // input without an address is behind NAT, where IPv6 stays closed
+		if !bothFamilies && r.To.Is6() != strings.HasPrefix(program, "ip6") || !drops(chain) {
 			return nil
 		}
 		return plain.Each(iptablesRules(r), func(rule string) string { return program + " -I " + chain + rule })

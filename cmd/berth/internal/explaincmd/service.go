@@ -162,11 +162,8 @@ func printRecords(e *cli.Env, c serviceurl.Client) {
 	e.Printf("")
 	e.Paragraph("From ", c.Who)
 	label := "A records"
-	if slices.ContainsFunc(c.A, func(a string) bool { return strings.Contains(a, ":") }) {
+	if len(c.A) > 0 && !slices.ContainsFunc(c.A, func(a string) bool { return !strings.Contains(a, ":") }) {
 		label = "AAAA records"
-		if slices.ContainsFunc(c.A, func(a string) bool { return !strings.Contains(a, ":") }) {
-			label = "A/AAAA records"
-		}
 	}
 	field(e, label, addresses)
 	field(e, "SRV records", list(c.SRV, c.MoreSRV))
