@@ -19,7 +19,7 @@ func TestEngineName_OutlastsAServerError(t *testing.T) {
 			if strings.HasSuffix(r.URL.Path, "/info") && !failed.Swap(true) {
 				w.WriteHeader(status)
 			}
-			fmt.Fprint(w, `{"Name": "host"}`)
+			_, _ = fmt.Fprint(w, `{"Name": "host"}`)
 		}))
 		defer engine.Close()
 		env := map[string]string{"DOCKER_HOST": "tcp://" + engine.Listener.Addr().String()}

@@ -3,6 +3,7 @@ package forward
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"berth/dnsproxy/wire"
@@ -59,7 +60,7 @@ func (f *Forwarder) fly(ctx context.Context, g *group, r Route, q *wire.Query, f
 	}()
 	if e, err = f.ask(ctx, g, r, q, fl, o); err == nil {
 		e = f.accept(g, r, q, e)
-	} else if ctx.Err() == nil {
+	} else if ctx.Err() == nil && slices.Equal(g.ups, f.groupFor(r, q).ups) { // new upstreams get their own chance
 		f.cache.putFailure(q, failureCode(err), time.Now())
 		f.suspectDomainLoop(q)
 	}

@@ -3,6 +3,7 @@ package forward
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -170,4 +171,19 @@ func TestForwarder_TimeLimitBelowPatience(t *testing.T) {
 	f := start(t, upstreams(u), func(c *setup) { c.Forward.Policy, c.Forward.Timeout = PolicySequential, 50*time.Millisecond })
 	testutil.Equal(t, ask(t, f, "www.test", "A").Rcode, dns.RcodeServerFailure)
 	testutil.Equal(t, f.Stats().Upstreams[0].Sent, uint64(1)) // the end of its patience would start a second attempt
+}
+
+func TestForwarder_ForgetsTheFailureOfAFormerUpstream(t *testing.T) {
+	former, next := dnstest.NewUpstream(t), dnstest.NewUpstream(t, "www.test. 60 A 9.9.9.9")
+	f := start(t, upstreams(former))
+	former.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {
+		if strings.EqualFold(r.Question[0].Name, "www.test.") {
+			cfg := f.routes.Load().cfg
+			cfg.Upstreams = []string{next.Addr}
+			f.Configure(cfg, *f.cache.cfg.Load())
+		}
+		return dnstest.Rcode(dns.RcodeServerFailure)(w, r)
+	})
+	testutil.Equal(t, ask(t, f, "www.test", "A").Rcode, dns.RcodeServerFailure)
+	testutil.Equal(t, len(ask(t, f, "www.test", "A").Answer), 1)
 }
