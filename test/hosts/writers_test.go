@@ -131,15 +131,22 @@ func neverRace(h *writerHost) {
 		h.await("after tailscaled's "+step.verb, places["host"], h.fullName(), record{"web", webAddress})
 		h.Sh("berth host install --yes --mode resolvconf >/tmp/out; grep 'nothing needs repair' /tmp/out")
 	}
-	lacks(h.t, h.Sh("journalctl -u tailscaled | grep 'forwarding to' | tail -n 1"), "127.0.0.1")
+	const lastReading = "journalctl -u tailscaled | grep 'forwarding to' | tail -n 1"
+	before := h.Sh(lastReading)
+	lacks(h.t, before, "127.0.0.1")
+	testutil.Equal(h.t, h.Sh("berth host install --yes --no-fallback >/tmp/out; "+lastReading), before)
 	lacks(h.t, h.Sh("journalctl -u berth -u berth-standby"), "our own questions back", "no upstream but this host")
 }
 
-// leaveTheRace adds Tailscale to a host with berth. The watcher does what the doctor advises.
+// leaveTheRace adds Tailscale to a host with berth. The watcher does what the doctor advises, once no container would lose names.
 func leaveTheRace(h *writerHost) {
 	h.Sh("systemctl stop berth-watch; " + installTailscale)
 	h.Refuses("berth host doctor", h.company.server, "first response")
-	h.Sh("systemctl start berth-watch")
+	h.Sh("docker run -d --name early --network host -v /usr:/usr:ro glibc sleep infinity")
+	h.Sh("berth host reconcile >/tmp/out 2>&1; grep 'query Tailscale: early' /tmp/out")
+	h.Await("docker exec early getent hosts web.service.consul.")
+	h.Sh("berth host install --dry-run >/tmp/out; grep 'restart them: early' /tmp/out")
+	h.Sh("docker rm -f early; systemctl start berth-watch")
 	h.Await("grep ^nameserver /etc/resolvconf/resolv.conf.d/head; berth host doctor")
 	neverRace(h)
 }

@@ -111,7 +111,10 @@ func (*hostReconcile) Run(e *cli.Env, args []string) int {
 		}
 		defer thishost.WarnOfHook(e)
 		h.Details = io.Discard
-		if err := install.Reconcile(ctx, h); err != nil && !errors.Is(err, hostdns.ErrNotInstalled) {
+		switch err := install.Reconcile(ctx, h); {
+		case errors.Is(err, install.ErrHeldBehind):
+			e.Errorf("Warning: %v", err)
+		case err != nil && !errors.Is(err, hostdns.ErrNotInstalled):
 			return fmt.Errorf("this host's resolver settings were not updated: %w\nCorrect that, and run `berth host install`", err)
 		}
 		return nil

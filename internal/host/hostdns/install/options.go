@@ -43,6 +43,7 @@ type Options struct {
 	olderAgent      bool // see isOlderAgent
 
 	hostAdvice string // why the mode is Docker, and how the host itself gets the names
+	heldBehind string // the containers for whose sake Reconcile leaves berth behind Tailscale
 
 	asked record.Choices   // before choose has filled the gaps
 	unit  *probe.AgentUnit // nil: nothing supervises the agent, so there is no standby and no OwnAddr

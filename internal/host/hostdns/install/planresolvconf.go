@@ -3,6 +3,7 @@ package install
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"berth/internal/host/hostdns"
@@ -37,7 +38,10 @@ func (p *plan) resolvconf() error {
 			return err
 		}
 	}
-	p.changes = append(p.changes, record.Change{Step: record.AddResolvconfRecord, Stdin: own, Lenient: true})
+	// The tailnet's names fail while tailscaled reads the records again.
+	known := p.f.old.Wrote(hostdns.ResolvconfHead) && p.f.old.Phase == record.PhaseInstalled &&
+		!slices.Contains(p.pendingFiles(), hostdns.UpdateDir+"/berth")
+	p.changes = append(p.changes, record.Change{Step: record.AddResolvconfRecord, Stdin: own, Lenient: true, Spared: known})
 	p.run(record.UpdateResolvconf) // a record that is there already causes no update
 	p.lenient()
 	if o.Search == hostdns.Last {
@@ -54,15 +58,17 @@ func (p *plan) ownRecord() (own string, err error) {
 		own = "search " + p.o.searchDomain() + "\n"
 	}
 	stopped := p.f.old.Wrote(hostdns.ResolvconfHead) && p.h.Runner().Has("tailscale")
-	if !p.h.Exists(hostdns.TailscaleRecord) && !stopped {
+	if !p.h.Exists(hostdns.TailscaleRecord) && !stopped || p.o.heldBehind != "" {
 		own = server + own
 		return own, p.write(hostdns.UpdateDir+"/berth", resolvconfHook(own), hostfile.ModeScript)
 	}
 	if p.f.old.Wrote(hostdns.UpdateDir + "/berth") { // tailscaled may still forward to berth, so the hook chooses
 		p.upstreams = hostfile.Entry{}
 	}
-	p.o.searchedLater = true
-	p.aside("berth becomes the first server and forwards to Tailscale, whose accept-dns is turned off and on again for that")
+	p.aside("berth is the first server and forwards to Tailscale, whose accept-dns is turned off and on again if its settings change")
+	if names := servedThroughTailscale(p.h, p.f.old); names != "" {
+		p.note("these containers query Tailscale, and resolve no services until you restart them: " + names)
+	}
 	return own, errors.Join(
 		p.write(hostdns.ResolvconfLastHook, lastHook(p.o), hostfile.ModeScript),
 		p.write(hostdns.UpdateDir+"/berth", tailnetHook(own), hostfile.ModeScript),

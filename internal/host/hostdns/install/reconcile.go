@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"berth/internal/host/hostdns"
@@ -31,6 +32,15 @@ func Reconcile(ctx context.Context, h *hostdns.Host) error {
 	if err != nil {
 		return err
 	}
+	if err := p.update(ctx, old, unlock); err != nil || p.o.heldBehind == "" {
+		return err
+	}
+	return fmt.Errorf("%w. Run `berth host install`, and then restart the containers that query Tailscale: %s", ErrHeldBehind, p.o.heldBehind)
+}
+
+// update tests and applies a plan of planUpdate.
+func (p *plan) update(ctx context.Context, old *record.Record, unlock func()) error {
+	h := p.h
 	if old.Phase == record.PhaseInstalled && !anyPending(h, p.changes) && len(p.retired().Changes) == 0 {
 		old.Release = version.Number()
 		return record.Save(h, old)
@@ -59,7 +69,7 @@ func Outdated(h *hostdns.Host, r *record.Record) bool {
 }
 
 func planUpdate(ctx context.Context, h *hostdns.Host, old *record.Record) (*plan, error) {
-	var o Options
+	o := Options{heldBehind: servedThroughTailscale(h, old)}
 	f, err := prepare(h, &o)
 	if err != nil {
 		return nil, err

@@ -44,7 +44,7 @@ func (p *plan) show() {
 	}
 	for _, c := range p.changes {
 		switch now, _ := hostfile.Read(p.h.Path(c.Path)); {
-		case c.Step == record.LeaveDocker0 && !p.o.DryRun:
+		case c.Spared, c.Step == record.LeaveDocker0 && !p.o.DryRun:
 		case c.Path == "":
 			printf("$ %s\n", commandLine(c))
 		case now.Same(c.After):

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/hostdns/tailscale"
 	"berth/internal/host/resolvconf"
@@ -39,7 +40,9 @@ func (p *plan) behindTailscale() error {
 	switch {
 	case p.o.hostAdvice != "":
 		p.note(p.o.hostAdvice)
-	case p.o.Mode == hostdns.Docker, p.o.Mode == hostdns.ResolvConf && p.h.Exists(hostdns.TailscaleRecord):
+	case p.o.Mode == hostdns.Docker:
+	case p.o.Mode == hostdns.ResolvConf && p.h.Exists(hostdns.TailscaleRecord):
+		p.o.searchedLater = true
 	case hostdns.ByTailscale(p.f.Conf) && slices.Contains(p.f.Conf.Servers, hostdns.TailscaleResolver):
 		return errors.New("the only upstream would be Tailscale, which would forward to berth. Run `berth host uninstall`, see that " +
 			hostdns.TailscaleBackup + " names your site's DNS servers, restart tailscaled, and install again")
@@ -61,4 +64,19 @@ func predatesTailscale(h *hostdns.Host, r *record.Record) bool {
 	}
 	written := resolvconf.Parse(r.Change(hostdns.ResolvConfPath).After.Data)
 	return len(slices.DeleteFunc(written.Servers, r.IsBerth)) > 0 && h.TailscaleHasMovedResolvConf()
+}
+
+// ErrHeldBehind means that Reconcile has done everything except to move berth in front of Tailscale.
+var ErrHeldBehind = errors.New("lookups of services can fail while berth is behind Tailscale")
+
+// servedThroughTailscale names the containers that lose services once tailscaled stops forwarding to berth. r may be nil.
+func servedThroughTailscale(h *hostdns.Host, r *record.Record) string {
+	if r == nil || r.Mode != hostdns.ResolvConf || !predatesTailscale(h, r) {
+		return ""
+	}
+	e, _ := probe.InspectEngine(context.Background(), h) // an engine that is down runs none
+	return probe.ContainerNames(slices.DeleteFunc(e.Running(), func(c probe.Container) bool {
+		servers := probe.ServersOf(h, c)
+		return len(servers) == 0 || servers[0].IP != hostdns.TailscaleResolver || c.IsAgent()
+	}))
 }
