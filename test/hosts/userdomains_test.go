@@ -113,7 +113,7 @@ func TestUserDomains_Resolved(t *testing.T) {
 
 // siteServer has the names of a LAN. It is only reached through tlsProxy.
 const siteServer = "dnsmasq -k -z -R -a 127.0.9.53 --local=/lan/ --local=/internal/ --local=/example.org/ -A /example.com/192.0.2.99 " +
-	"--host-record=nas.lan,pc.office.lan,192.0.2.7 --mx-host=mail.lan,nas.lan"
+	"--host-record=nas.lan,pc.office.lan,192.0.2.7 --mx-host=mail.lan,nas.lan -H /etc/site.hosts"
 
 // TestUserDomains_ResolvedChanges gives resolved TLS after the installation, which needs the link.
 func TestUserDomains_ResolvedChanges(t *testing.T) {
@@ -146,8 +146,15 @@ func TestUserDomains_ResolvedChanges(t *testing.T) {
 		siteIsWhole()
 	}
 	h.Sh("berth host doctor | grep 'does not route mail.lan, office.lan, shop.example.org to'")
+	h.Sh("berth explain shop.example.org | grep 'shop.example.org does not resolve on this host'")
 	h.Sh("docker rm -f blog")
 	h.Await("resolvectl domain >/tmp/domains; ! grep blog.lan /tmp/domains")
+	h.Sh("echo 192.0.2.8 git.lan >/etc/site.hosts; systemctl restart site")
+	h.Await(addressOf("git.lan") + " | grep -x 192.0.2.8")
+	startNamed(h, "git", "git.lan,wiki.lan")
+	h.Await("resolvectl domain veth-berth | grep wiki.lan")
+	h.Sh("rm /etc/site.hosts; systemctl restart site") // the name has moved to berth
+	h.Sh("timeout 120 sh -c 'until resolvectl domain veth-berth | grep git.lan; do sleep 1; done'")
 	h.Sh("systemctl stop berth")
 	siteIsWhole()
 	h.Sh("berth host uninstall; ! ip link show veth-berth")

@@ -72,6 +72,18 @@ func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local b
 	}
 }
 
+// checkHostName warns if this host does not get berth's addresses for a name that is in none of the service's URLs.
+func (v *verdict) checkHostName(e *cli.Env, name string, r *serviceurl.Report) {
+	if slices.ContainsFunc(linksOf(r), func(l serviceurl.Link) bool { return l.Host == name }) {
+		return
+	}
+	if records, _, err := resolveHost(e, name); err == nil && len(records) > 0 {
+		if fault := resolverFault(e.Ctx, name, serviceurl.Client{A: records}); fault != "" {
+			v.linkFaults = append(v.linkFaults, fault)
+		}
+	}
+}
+
 // keepsCatalogURL reports whether a script of 0.5.0 may read the URL. That release has no domain with proof.
 func keepsCatalogURL(e *cli.Env, name string) bool {
 	if e.Brief() {

@@ -52,6 +52,8 @@ func (m *nameMatch) explainService(service string) explainedService {
 	v.addLinks(e.Ctx, &r, probes, local)
 	if t := m.trace; t != nil && t.Service == service && !r.Proxied && host.URL == "https://"+r.Name {
 		v.useHostName(e, t.Name, probes, local)
+	} else if t != nil && t.Service == service && local {
+		v.checkHostName(e, t.Name, &r)
 	}
 	if local {
 		x.urlVerdict = v.urlVerdict

@@ -142,6 +142,9 @@ func (k *keeper) keepRoutes(ctx context.Context, r *record.Record) error {
 		return routes.Remove(ctx, k.h)
 	}
 	inputs := routeInputs(k.h)
+	if inputs != "" && r.Wrote(hostdns.LinkUnit) { // there they also depend on the upstreams' records
+		inputs += k.h.Time().Truncate(time.Minute).String()
+	}
 	if inputs == "" || inputs == k.routedAt || !routes.ResolvedRuns(ctx, k.h) { // it writes its files before it is active
 		return nil
 	}
