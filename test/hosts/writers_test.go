@@ -142,7 +142,7 @@ func neverRace(h *writerHost) {
 func leaveTheRace(h *writerHost) {
 	h.Sh("systemctl stop berth-watch; " + installTailscale)
 	h.Refuses("berth host doctor", h.company.server, "first response")
-	h.Sh("docker run -d --name early --network host -v /usr:/usr:ro glibc sleep infinity")
+	h.Sh("docker run -d --name early --dns 100.100.100.100 -v /usr:/usr:ro glibc sleep infinity")
 	h.Sh("berth host reconcile >/tmp/out 2>&1; grep 'query Tailscale: early' /tmp/out")
 	h.Await("docker exec early getent hosts web.service.consul.")
 	h.Sh("berth host install --dry-run >/tmp/out; grep 'restart them: early' /tmp/out")
