@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/client"
-	"github.com/docker/docker/errdefs"
 
 	"berth/internal/backoff"
 )
@@ -17,7 +17,7 @@ const ServerErrorWait = 10 * time.Second
 // Final reports whether repeating a request would change nothing. It names those errors because the library has no
 // class for 502 and 504.
 func Final(err error) bool {
-	return err == nil || errdefs.IsNotFound(err) || errdefs.IsForbidden(err) || errdefs.IsUnauthorized(err)
+	return err == nil || errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) || errdefs.IsUnauthorized(err)
 }
 
 // Info requests /info, and repeats that after a server error.
