@@ -148,6 +148,9 @@ func leaveTheRace(h *writerHost) {
 	h.Sh("berth host install --dry-run >/tmp/out; grep 'restart them: early' /tmp/out")
 	h.Sh("docker rm -f early; systemctl start berth-watch")
 	h.Await("grep ^nameserver /etc/resolvconf/resolv.conf.d/head; berth host doctor")
+	h.Sh(`docker run -d --name copied -v /usr:/usr:ro glibc sleep infinity
+		docker exec copied sh -c 'echo nameserver 100.100.100.100 >/etc/resolv.conf'
+		berth host install --yes >/tmp/out; grep 'when you restart them: copied' /tmp/out`)
 	neverRace(h)
 }
 

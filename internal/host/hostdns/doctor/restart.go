@@ -115,7 +115,8 @@ func olderContainers(ctx context.Context, h *hostdns.Host, r *record.Record) str
 	}
 	e, err := probe.InspectEngine(ctx, h)
 	older := slices.DeleteFunc(e.Running(), func(c probe.Container) bool {
-		return c.State.StartedAt.After(r.Installed) || len(c.HostConfig.DNS) > 0 || c.IsAgent()
+		bypasses := r.Wrote(hostdns.ResolvconfHead) && probe.QueriesTailscale(h, c)
+		return c.State.StartedAt.After(r.Installed) && !bypasses || len(c.HostConfig.DNS) > 0 || c.IsAgent()
 	})
 	if err != nil || len(older) == 0 {
 		return ""

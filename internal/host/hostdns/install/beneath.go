@@ -45,8 +45,7 @@ func withoutInstallation(h *hostdns.Host, r *record.Record, name string) (hostfi
 			return c.Before, nil
 		}
 	case slices.Contains(extendedFiles, name):
-		_, block, _ := bytes.Cut(c.After.Data, []byte(hostdns.Marker))
-		now.Data = bytes.Replace(now.Data, append([]byte(hostdns.Marker), block...), nil, 1)
+		now.Data = bytes.Replace(now.Data, c.Appended(), nil, 1)
 	default:
 		return c.Before, nil // the whole file is berth's
 	}

@@ -76,7 +76,6 @@ func servedThroughTailscale(h *hostdns.Host, r *record.Record) string {
 	}
 	e, _ := probe.InspectEngine(context.Background(), h) // an engine that is down runs none
 	return probe.ContainerNames(slices.DeleteFunc(e.Running(), func(c probe.Container) bool {
-		servers := probe.ServersOf(h, c)
-		return len(servers) == 0 || servers[0].IP != hostdns.TailscaleResolver || c.IsAgent()
+		return !probe.QueriesTailscale(h, c) || c.IsAgent()
 	}))
 }

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -110,9 +111,10 @@ func (u *removal) compare(c record.Change) (fileState, hostfile.Entry, error) {
 		return installed, now, nil // a host needs one: restore it
 	case now.Kind == hostfile.Absent:
 		return replaced, now, nil
-	case len(c.Pointers) > 0 && now.Kind == hostfile.Plain:
+	case len(c.Pointers) > 0 && now.Kind == hostfile.Plain, slices.Contains(extendedFiles, c.Path) && bytes.Contains(now.Data, c.Appended()):
 		return edited, now, nil
-	case c.Path == hostdns.ResolvConfPath && !u.asksBerth():
+	case c.Path == hostdns.ResolvConfPath && !u.asksBerth(),
+		c.Path == hostdns.ResolvconfHead && !slices.ContainsFunc(resolvconf.Parse(now.Data).Servers, u.r.IsBerth):
 		return replaced, now, nil
 	case c.Path == hostdns.ResolvConfPath && now.Kind == hostfile.Plain: // it may name no other server, so it must not stay
 		return edited, now, nil

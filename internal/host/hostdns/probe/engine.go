@@ -169,6 +169,12 @@ func ServersOf(h *hostdns.Host, c Container) (list []ContainerServer) {
 	return list
 }
 
+// QueriesTailscale reports whether tailscaled is a running container's first server.
+func QueriesTailscale(h *hostdns.Host, c Container) bool {
+	servers := ServersOf(h, c)
+	return len(servers) > 0 && servers[0].IP == hostdns.TailscaleResolver
+}
+
 // ContainerNames lists a few names for a message.
 func ContainerNames(list []Container) string {
 	const most = 8

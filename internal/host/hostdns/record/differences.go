@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"strings"
@@ -25,14 +26,14 @@ func Differences(h *hostdns.Host, r *Record) []string {
 	return out
 }
 
-// Difference says how a file departs from the change, or "". In a JSON file only berth's values count.
+// Difference says how a file departs from the change, or "". In a JSON file and in resolvconf's head, only berth's values count.
 func (c Change) Difference(now hostfile.Entry) string {
 	switch {
 	case now.Kind == hostfile.Absent:
 		return c.Path + " is gone"
 	case now.Kind == hostfile.Symlink:
 		return c.Path + " is a link to " + now.Target + " now"
-	case hostfile.Hash(now.Data) == c.SHA256:
+	case hostfile.Hash(now.Data) == c.SHA256, c.Path == hostdns.ResolvconfHead && bytes.Contains(now.Data, c.Appended()):
 		return ""
 	}
 	_, changed, err := hostfile.Revert(now.Data, c.Pointers)
@@ -43,4 +44,10 @@ func (c Change) Difference(now hostfile.Entry) string {
 		return c.Path + " was changed since, in " + strings.ReplaceAll(strings.Join(changed, ", "), "/", "")
 	}
 	return ""
+}
+
+// Appended returns berth's lines at the end of one of the administrator's files.
+func (c Change) Appended() []byte {
+	_, block, _ := bytes.Cut(c.After.Data, []byte(hostdns.Marker))
+	return append([]byte(hostdns.Marker), block...)
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hosttest"
@@ -162,4 +163,22 @@ func TestResume_TurnsOnOnlyWhatBerthHasTurnedOff(t *testing.T) {
 	testutil.NoError(t, hosttest.ErrorOf(d.Programs.Reply[off](nil))) // the administrator's choice
 	testutil.NoError(t, hosttest.ErrorOf(install.Resume(d.Host)))
 	testutil.Equal(t, tailscale.InFront(d.Host), false)
+}
+
+func TestHead_StaysTheAdministrators(t *testing.T) {
+	b := hosttest.New(t)
+	b.Settle = time.Millisecond
+	hosttest.Hosts["resolvconf"](b)
+	b.Write(hostdns.TailscaleRecord, "nameserver 100.100.100.100\n")
+	b.Write(hostdns.ResolvconfHead, "# head\n")
+	testutil.NoError(t, install.Apply(t.Context(), b.Host, install.Options{}))
+	written := b.Read(hostdns.ResolvconfHead)
+	r, err := record.Load(b.Host)
+	testutil.NoError(t, err)
+	b.Write(hostdns.ResolvconfHead, "# head\n")
+	testutil.Equal(t, len(record.Differences(b.Host, r)), 1)
+	b.Write(hostdns.ResolvconfHead, written+"options edns0\n")
+	testutil.Equal(t, len(record.Differences(b.Host, r)), 0)
+	testutil.NoError(t, install.Uninstall(t.Context(), b.Host, false, false))
+	testutil.Equal(t, b.Read(hostdns.ResolvconfHead), "# head\noptions edns0\n")
 }
