@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -271,7 +270,7 @@ func runStep(ctx context.Context, h *hostdns.Host, c record.Change) error {
 	switch {
 	case c.Step == record.StartStandby:
 		return awaitStandby(ctx, h)
-	case c.Step == record.AddResolvconfRecord && h.Exists(hostdns.TailscaleRecord) && !strings.Contains(c.Stdin, "nameserver"):
+	case togglesTailscale(h, c):
 		return tailscale.Toggle(ctx, h) // the hook then writes the record, and the two never forward to each other
 	case len(c.Do()) == 0, c.Step == record.AddLink && h.Exists("/sys/class/net/"+hostdns.LinkName):
 		return nil

@@ -41,7 +41,9 @@ func (p *plan) resolvconf() error {
 	// The tailnet's names fail while tailscaled reads the records again.
 	known := p.f.old.Wrote(hostdns.ResolvconfHead) && p.f.old.Phase == record.PhaseInstalled &&
 		!slices.Contains(p.pendingFiles(), hostdns.UpdateDir+"/berth")
-	p.changes = append(p.changes, record.Change{Step: record.AddResolvconfRecord, Stdin: own, Lenient: true, Spared: known})
+	add := record.Change{Step: record.AddResolvconfRecord, Stdin: own, Spared: known}
+	add.Lenient = !togglesTailscale(p.h, add) // that failure would leave a loop
+	p.changes = append(p.changes, add)
 	p.run(record.UpdateResolvconf) // a record that is there already causes no update
 	p.lenient()
 	if o.Search == hostdns.Last {

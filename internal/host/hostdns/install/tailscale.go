@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/probe"
@@ -55,6 +56,11 @@ func (p *plan) behindTailscale() error {
 		}
 	}
 	return nil
+}
+
+// togglesTailscale reports whether c takes berth out of the records that a running tailscaled forwards to.
+func togglesTailscale(h *hostdns.Host, c record.Change) bool {
+	return c.Step == record.AddResolvconfRecord && h.Exists(hostdns.TailscaleRecord) && !strings.Contains(c.Stdin, "nameserver")
 }
 
 // predatesTailscale reports whether the installation r gives a tailscaled that has come since other servers beside berth.

@@ -182,3 +182,13 @@ func TestHead_StaysTheAdministrators(t *testing.T) {
 	testutil.NoError(t, install.Uninstall(t.Context(), b.Host, false, false))
 	testutil.Equal(t, b.Read(hostdns.ResolvconfHead), "# head\noptions edns0\n")
 }
+
+func TestInstall_StaysBehindATailscaledThatItCannotTell(t *testing.T) {
+	b := hosttest.New(t)
+	hosttest.Hosts["resolvconf"](b)
+	testutil.NoError(t, install.Apply(t.Context(), b.Host, install.Options{}))
+	b.Write(hostdns.TailscaleRecord, "nameserver 100.100.100.100\n")
+	b.Programs.Reply["tailscale set --accept-dns=false"] = func([]string) (string, error) { return "", errors.New("no socket") }
+	hosttest.WantError(t, install.Apply(t.Context(), b.Host, install.Options{}), "no socket")
+	b.Gone(hostdns.ResolvconfHead)
+}
