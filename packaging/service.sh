@@ -114,8 +114,13 @@ install | upgrade)
 		start
 	elif booted; then
 		systemctl try-restart berth.service || fail "the service did not restart: see journalctl -u berth"
-		systemctl --quiet is-active berth.service ||
+		if systemctl --quiet is-active berth.service; then
+			for companion in berth-standby.service berth-watch.service; do # try-restart skips a unit that is just ending
+				case $(systemctl is-active $companion) in active | *activating) systemctl restart $companion || true ;; esac
+			done
+		else
 			echo "The service is not running. To start it, run: systemctl enable --now '$prefix/lib/systemd/system/berth.service'"
+		fi
 	fi
 	[ "$action" = install ] || "$berth" host reconcile || true # it says why, and the installation stays as it was
 	;;

@@ -13,7 +13,7 @@ import (
 
 const (
 	withDhclient = "mkdir -p /etc/dhcp/dhclient-enter-hooks.d; "
-	upToDate     = "berth host install -dry-run | grep 'nothing needs repair'"
+	upToDate     = "berth host install -dry-run | tee /dev/stderr | grep 'nothing needs repair'"
 	dockerPID    = "systemctl show --value -p MainPID docker"
 	hostSettings = "cat /etc/resolv.conf /etc/docker/daemon.json /etc/dhcp/*/zz-berth /etc/systemd/system/berth-*.service 2>&1 || true"
 	hasPhase     = `grep -q '^  "phase": "%s"' /var/lib/berth/host-dns.json`
@@ -37,7 +37,8 @@ func TestReconcile_Upgrade(t *testing.T) {
 			h.KeepRunningInContainer("job", "sleep infinity")
 			const kept = dockerPID + "; grep ^search /etc/resolv.conf"
 			before := h.Sh(kept)
-			h.Sh(installPackage)
+			h.Sh(installPackage + `
+				for unit in standby watch; do test /proc/$(systemctl show --value -p MainPID berth-$unit)/exe -ef /usr/bin/berth; done`)
 			testutil.Equal(l.T, h.Sh(kept), before)
 			h.Sh(upToDate + "; systemctl is-active berth-watch; docker exec job getent hosts consul.service.consul")
 			h.Await(`test "$(berth doctor 2>&1 | tee /dev/stderr)" = "No problems."`)
