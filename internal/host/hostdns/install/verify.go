@@ -15,8 +15,10 @@ import (
 // verify looks up the names until all resolve, short names to the addresses that berth has. After the settle time it
 // returns the last error.
 func verify(ctx context.Context, h *hostdns.Host, o Options, names []string) error {
-	if fault := tailscale.Race(ctx, h, o.Domain); fault != "" && o.Mode != hostdns.Docker && o.heldBehind == "" {
-		return errors.New(fault + "; --mode docker serves only containers")
+	if o.Mode != hostdns.Docker && o.heldBehind == "" {
+		if fault := tailscale.Race(ctx, h, o.Domain); fault != "" {
+			return errors.New(fault + "; --mode docker serves only containers")
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.SettleTime())
 	defer cancel()
