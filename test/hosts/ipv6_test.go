@@ -81,7 +81,7 @@ func TestIPv6Only_PublishedPorts(t *testing.T) {
 	h.Await(`berth explain old | grep -F -e "-p '[2001:db8::2]:8080:8080"`)
 	h.Sh("docker rm -f old; " + run + "-p '[2001:db8::2]:8080:8080' berth-webapp 8080")
 	caller.Await(curl)
-	caller.Sh("berth explain web | grep '^AAAA records: *2001:db8::2'")
+	caller.Sh("berth explain web | grep '^A records: *2001:db8::2'")
 	h.Sh("! berth host doctor | grep 'other hosts'")
 
 	for _, enable := range []string{

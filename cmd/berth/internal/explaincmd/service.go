@@ -163,11 +163,7 @@ func printRecords(e *cli.Env, c serviceurl.Client) {
 	}
 	e.Printf("")
 	e.Paragraph("From ", c.Who)
-	label := "A records"
-	if len(c.A) > 0 && !slices.ContainsFunc(c.A, func(a string) bool { return !strings.Contains(a, ":") }) {
-		label = "AAAA records"
-	}
-	field(e, label, addresses)
+	field(e, "A records", addresses)
 	field(e, "SRV records", list(c.SRV, c.MoreSRV))
 	fields(e, "Why", c.Choice)
 	fields(e, "Warning", c.Warnings)
