@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"net/netip"
 	"strings"
 	"sync"
@@ -54,19 +53,12 @@ type Config struct {
 	Own func(network string, addr netip.AddrPort) bool
 }
 
-// Runners makes runners and has what they share: HTTP transports and the connection to the Docker engine. It is safe for
-// concurrent use.
+// Runners makes runners and has their connection to the Docker engine. It is safe for concurrent use.
 type Runners struct {
 	cfg Config
 
-	mu         sync.Mutex // guards the fields below
-	transports map[tlsKey]*http.Transport
-	engine     *engine
-}
-
-type tlsKey struct {
-	serverName string
-	skipVerify bool
+	mu     sync.Mutex // guards engine
+	engine *engine
 }
 
 // NewRunners makes no connection.
@@ -77,7 +69,7 @@ func NewRunners(cfg Config) *Runners {
 	if cfg.Docker == nil {
 		cfg.Docker = dockerFromEnv
 	}
-	return &Runners{cfg: cfg, transports: map[tlsKey]*http.Transport{}}
+	return &Runners{cfg: cfg}
 }
 
 // New makes the runner of a check. A confined check was asked for by a container's label: it connects only to the address
@@ -121,12 +113,9 @@ func (r *Runners) New(def *berth.CheckDefinition, confined bool) (Runner, error)
 // Close ends idle connections. Runners that are used later make new ones.
 func (r *Runners) Close() {
 	r.mu.Lock()
-	transports, engine := r.transports, r.engine
-	r.transports, r.engine = map[tlsKey]*http.Transport{}, nil
+	engine := r.engine
+	r.engine = nil
 	r.mu.Unlock()
-	for _, t := range transports {
-		t.CloseIdleConnections()
-	}
 	if engine != nil {
 		engine.Close()
 	}

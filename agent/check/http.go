@@ -23,26 +23,15 @@ type httpRunner struct {
 	outputMax int
 }
 
-// transport is shared by all checks with the same TLS settings, except confined ones. It keeps no connection, so that each
-// run proves that a new one can be made.
+// transport keeps no connection, so that each run proves that a new one can be made.
 func (r *Runners) transport(def *berth.CheckDefinition, dialer *net.Dialer) *http.Transport {
-	key, shared := tlsKey{def.TLSServerName, def.TLSSkipVerify}, dialer.Control == nil
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if t := r.transports[key]; t != nil && shared {
-		return t
-	}
-	t := &http.Transport{
+	return &http.Transport{
 		DialContext:            dialer.DialContext,
 		TLSClientConfig:        r.tlsConfig(def),
 		DisableKeepAlives:      true,
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: maxBody,
 	}
-	if shared {
-		r.transports[key] = t
-	}
-	return t
 }
 
 func (r *Runners) newHTTP(def *berth.CheckDefinition, confined bool, outputMax int) (Runner, error) {

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -38,17 +39,20 @@ type Job struct {
 	Wait    time.Duration
 }
 
+// maxSeen is more than an agent lists, so a forgotten event cannot be listed and run again.
+const maxSeen = 1024
+
 type runner struct {
 	cl   *client.Client // this agent
 	node string
 	log  *slog.Logger
-	seen map[string]bool // events, by ID
+	seen []string // the IDs of the last maxSeen events
 	jobs sync.WaitGroup
 }
 
 // Run follows the events at the agent self until ctx ends, and then waits for the jobs that it has started.
 func Run(ctx context.Context, self *client.Client, node string, log *slog.Logger) error {
-	r := &runner{cl: self, node: node, log: log, seen: map[string]bool{}}
+	r := &runner{cl: self, node: node, log: log}
 	first := true
 	p := r.cl.Watch("event", map[string]any{"name": EventName})
 	p.Follow(ctx, func(_ uint64, result json.RawMessage) {
@@ -58,11 +62,7 @@ func Run(ctx context.Context, self *client.Client, node string, log *slog.Logger
 			return
 		}
 		for _, ev := range events {
-			if r.seen[ev.ID] {
-				continue
-			}
-			r.seen[ev.ID] = true
-			if !first { // what was fired before this agent's start is not for it
+			if r.isNew(ev.ID) && !first { // what was fired before this agent's start is not for it
 				r.jobs.Go(func() { r.handle(ctx, ev) })
 			}
 		}
@@ -70,6 +70,16 @@ func Run(ctx context.Context, self *client.Client, node string, log *slog.Logger
 	}, func(err error) { r.log.Warn("remote exec cannot follow events", "err", err) })
 	r.jobs.Wait()
 	return nil
+}
+
+// isNew remembers an event, and reports whether it was unknown.
+func (r *runner) isNew(id string) bool {
+	if slices.Contains(r.seen, id) {
+		return false
+	}
+	r.seen = append(r.seen, id)
+	r.seen = r.seen[max(0, len(r.seen)-maxSeen):]
+	return true
 }
 
 // handle reads the job of one event, acknowledges it, runs it and reports the exit status.

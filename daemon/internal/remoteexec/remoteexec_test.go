@@ -88,3 +88,12 @@ func TestRun_ReportsOutputAndStatusOfNewJobs(t *testing.T) {
 		testutil.Equal(t, responses(t, c.job), c.want)
 	}
 }
+
+func TestRunner_RemembersOnlyTheLastEvents(t *testing.T) {
+	var r runner
+	for i := range 3 * maxSeen {
+		testutil.Equal(t, r.isNew(strconv.Itoa(i)), true)
+		testutil.Equal(t, r.isNew(strconv.Itoa(max(0, i-256))), false)
+	}
+	testutil.Equal(t, len(r.seen), maxSeen)
+}
