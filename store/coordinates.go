@@ -3,18 +3,20 @@ package store
 import (
 	"context"
 	"math/rand/v2"
-	"reflect"
+	"slices"
 	"time"
 
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store/command"
+	"berth/store/internal/coordinates"
+	"berth/store/internal/reads"
 )
 
 const (
-	coordinateEvery = 5 * time.Second // servers write what they collected
-	coordinateBatch = 640             // at most, each time
+	coordinateEvery = 5 * time.Second // a server looks at what it has collected
+	coordinateBatch = 640             // at most in that time, and in one log entry
 	coordinateRate  = 64              // updates per second that all agents together may send
 	coordinateMin   = 15 * time.Second
 )
@@ -22,7 +24,7 @@ const (
 // Coordinate is this agent's position in the LAN; nil when coordinates are off.
 func (s *Store) Coordinate() *berth.Coordinate { return s.directory.LAN.Coordinate() }
 
-// sendCoordinates sends this agent's position to a server at intervals, which are longer in larger clusters.
+// sendCoordinates sends this agent's position to the leader at intervals, which are longer in larger clusters.
 func (s *writes) sendCoordinates(ctx context.Context) error {
 	if s.cfg.NoCoordinates {
 		return nil
@@ -33,38 +35,40 @@ func (s *writes) sendCoordinates(ctx context.Context) error {
 			return nil
 		}
 		c := s.directory.LAN.Coordinate()
-		_, stored := s.role.state().Read().Coordinates(nil, s.cfg.NodeName)
-		if c == nil || len(stored) == 1 && reflect.DeepEqual(stored[0].Coord, c) { // a server that is alone lets its disk rest
+		if c == nil {
 			continue
 		}
-		if err := s.CoordinateUpdate(ctx, berth.NodeCoordinate{Node: s.cfg.NodeName, Coord: c}); err != nil && ctx.Err() == nil {
+		update := coordinates.Update{NodeCoordinate: berth.NodeCoordinate{Node: s.cfg.NodeName, Coord: c}, Measured: true}
+		err := s.withServer(ctx, true, func(ctx context.Context, to peer) error { return to.updateCoordinate(ctx, update) })
+		if err != nil && ctx.Err() == nil {
 			s.log.Debug("send network coordinate", "err", err)
 		}
 	}
 }
 
-// writeCoordinates puts the positions that this server collected into the catalog.
+// writeCoordinates puts the positions that this server collected into the catalog, when they are due.
 func (s *server) writeCoordinates(ctx context.Context) error {
+	batch := coordinates.NewBatch()
 	for signal.Await(ctx, s.coords.Wake()) {
 		if backoff.Sleep(ctx, coordinateEvery) != nil {
 			return nil
 		}
-		at := map[string]int{}
-		var updates []berth.NodeCoordinate
-		for _, c := range s.coords.Drain() {
-			key := c.Node + "\x00" + c.Segment
-			if i, ok := at[key]; ok {
-				updates[i] = c
-				continue
+		catalog := s.state().Read()
+		for _, update := range s.coords.Drain() {
+			// An unknown node never gets a stored coordinate, so each of its reports would be due.
+			if _, node := catalog.Node(nil, update.Node); node != nil || !update.Measured {
+				batch.Add(update)
 			}
-			at[key] = len(updates)
-			updates = append(updates, c)
 		}
-		if len(updates) == 0 {
+		due := batch.Due(reads.StoredCoordinates(catalog))
+		if len(due) == 0 {
 			continue
 		}
-		if _, err := s.propose(ctx, &command.Coordinates{Updates: updates}); err != nil && ctx.Err() == nil {
-			s.log.Debug("write network coordinates", "err", err)
+		batch = coordinates.NewBatch()
+		for updates := range slices.Chunk(due, coordinateBatch) {
+			if _, err := s.propose(ctx, &command.Coordinates{Updates: updates}); err != nil && ctx.Err() == nil {
+				s.log.Debug("write network coordinates", "err", err)
+			}
 		}
 	}
 	return nil

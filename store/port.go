@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/store/command"
 	"berth/store/consensus"
+	"berth/store/internal/coordinates"
 	"berth/store/internal/lag"
 	"berth/store/internal/prepared"
 	"berth/store/internal/rpc"
@@ -78,7 +79,7 @@ func (p localPeer) datacenters(context.Context) ([]string, error) {
 	return p.directory.Datacenters(), nil
 }
 
-func (p localPeer) updateCoordinate(_ context.Context, c berth.NodeCoordinate) error {
+func (p localPeer) updateCoordinate(_ context.Context, c coordinates.Update) error {
 	p.coords.Put(c)
 	return nil
 }
@@ -203,12 +204,12 @@ func (p localPeer) serveDatacenters(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (p localPeer) serveCoordinate(w http.ResponseWriter, r *http.Request) {
-	var c berth.NodeCoordinate
+	var c coordinates.Update
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 64<<10)).Decode(&c); err != nil || c.Coord == nil {
 		http.Error(w, "coordinate cannot be read", http.StatusBadRequest)
 		return
 	}
-	if err := p.guard(r, &command.Coordinates{Updates: []berth.NodeCoordinate{c}}); err != nil {
+	if err := p.guard(r, &command.Coordinates{Updates: []berth.NodeCoordinate{c.NodeCoordinate}}); err != nil {
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return
 	}

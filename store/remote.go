@@ -12,6 +12,7 @@ import (
 
 	"berth"
 	"berth/store/command"
+	"berth/store/internal/coordinates"
 	"berth/store/internal/fence"
 	"berth/store/internal/prepared"
 	"berth/store/internal/rpc"
@@ -110,7 +111,7 @@ func (p remote) datacenters(ctx context.Context) (all []string, err error) {
 	return all, err
 }
 
-func (p remote) updateCoordinate(ctx context.Context, c berth.NodeCoordinate) error {
+func (p remote) updateCoordinate(ctx context.Context, c coordinates.Update) error {
 	b, err := json.Marshal(c)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"berth/internal/problems"
 	"berth/internal/readindex"
 	"berth/store/command"
+	"berth/store/internal/coordinates"
 	"berth/store/internal/rpc"
 	"berth/store/state"
 )
@@ -65,7 +66,7 @@ type peer interface {
 	// Every server does these.
 	execute(ctx context.Context, query string, from berth.QuerySource, limit int) (*berth.QueryResult, uint64, error)
 	datacenters(ctx context.Context) ([]string, error)
-	updateCoordinate(ctx context.Context, c berth.NodeCoordinate) error
+	updateCoordinate(ctx context.Context, c coordinates.Update) error
 
 	// answer has the server answer a request of the API; false: the request runs in this process.
 	answer(w http.ResponseWriter, r *http.Request, body *replay) (answered bool, err error)

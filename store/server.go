@@ -15,6 +15,7 @@ import (
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/aclcompat"
+	"berth/store/internal/coordinates"
 	"berth/store/internal/fence"
 	"berth/store/internal/fork"
 	"berth/store/internal/formation"
@@ -57,11 +58,11 @@ type server struct {
 
 	handOvers backoff.Backoff // of an absent server; spans terms, since servers that are all out pass leadership around
 	born      time.Time
-	ready     atomic.Bool                         // leads, and has applied all that was committed before
-	caughtUp  atomic.Bool                         // has had, at some time, all that the cluster had committed
-	coords    *signal.Queue[berth.NodeCoordinate] // positions that agents sent, to be written together
-	forget    *signal.Queue[string]               // failed members that gossip must forget
-	restoring signal.Mutex                        // held while an operator's snapshot is restored
+	ready     atomic.Bool                       // leads, and has applied all that was committed before
+	caughtUp  atomic.Bool                       // has had, at some time, all that the cluster had committed
+	coords    *signal.Queue[coordinates.Update] // positions that agents sent, to be written together
+	forget    *signal.Queue[string]             // failed members that gossip must forget
+	restoring signal.Mutex                      // held while an operator's snapshot is restored
 
 	onChange func([]berth.Change)
 	agree    func(overdue []string) []string // see liveness.Monitor.Agree

@@ -13,6 +13,7 @@ import (
 	"berth/store/fsm"
 	"berth/store/gossip"
 	"berth/store/internal/aclcompat"
+	"berth/store/internal/coordinates"
 	"berth/store/internal/credentials"
 	"berth/store/internal/fork"
 	"berth/store/internal/formation"
@@ -123,7 +124,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s := &server{
 		router: r, born: time.Now(), onChange: onChange,
 		handOvers: backoff.Backoff{Min: 10 * time.Millisecond, Max: 2 * time.Second},
-		coords:    signal.NewQueue[berth.NodeCoordinate](coordinateBatch), forget: signal.NewQueue[string](64),
+		coords:    signal.NewQueue[coordinates.Update](coordinateBatch), forget: signal.NewQueue[string](64),
 	}
 	s.versions = aclcompat.New(aclcompat.Config{
 		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc,

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/store/command"
+	"berth/store/internal/coordinates"
 )
 
 // writes send commands to the leader, and return when the leader has applied them. Concurrent writes share a disk write.
@@ -141,7 +142,8 @@ func (s *writes) CoordinateUpdate(ctx context.Context, c berth.NodeCoordinate) e
 	if c.Coord == nil || len(c.Coord.Vec) != 8 {
 		return berth.Rejected("incompatible coordinate")
 	}
-	return s.withServer(ctx, false, func(ctx context.Context, to peer) error { return to.updateCoordinate(ctx, c) })
+	update := coordinates.Update{NodeCoordinate: c}
+	return s.withServer(ctx, false, func(ctx context.Context, to peer) error { return to.updateCoordinate(ctx, update) })
 }
 
 // SetAutopilotConfig stores a configuration. With cas it does so only if the stored one has the same ModifyIndex.

@@ -16,6 +16,8 @@ type voters []*featuretest.Agent
 
 func (voters) ClusterID() string { return "" }
 
+func (voters) CommitIndex() uint64 { return 0 }
+
 func (v voters) Servers() (all []consensus.Server, _ uint64) {
 	for _, a := range v {
 		all = append(all, consensus.Server{ID: a.Self.ID})

@@ -30,6 +30,7 @@ import (
 
 const (
 	verifyEvery   = time.Minute
+	verifyIdle    = time.Hour        // while nothing is written, since a comparison is itself a write to every server's disk
 	verifyRetry   = 10 * time.Second // after a mismatch, or when a living server was not compared
 	verifyPoll    = 2 * time.Second  // for servers that came or went
 	digestTimeout = 30 * time.Second
@@ -64,6 +65,7 @@ type Config struct {
 type Raft interface {
 	Servers() (_ []consensus.Server, index uint64)
 	ClusterID() string
+	CommitIndex() uint64
 }
 
 // Store is the replicated state. A Verifier proposes only command.Verify, which changes no row.
@@ -108,15 +110,18 @@ func (v *Verifier) Run(ctx context.Context) {
 	defer v.forget()
 	var compared []member.Server
 	var due time.Time
+	var agreedAt uint64 // the index of the last comparison, if that found no fault
 	for {
 		servers := v.raftServers()
+		idle := v.cfg.Raft.CommitIndex() == agreedAt && time.Since(due) < verifyIdle
 		if len(servers) < 2 {
 			v.forget()
-		} else if time.Now().After(due) || !slices.Equal(servers, compared) {
+		} else if time.Now().After(due) && !idle || !slices.Equal(servers, compared) {
 			result, err := v.Verify(ctx)
 			pause := verifyEvery
+			agreedAt = result.Index
 			if err != nil || result.Problem != "" || slices.ContainsFunc(result.Servers, missed) {
-				pause = verifyRetry
+				pause, agreedAt = verifyRetry, 0
 			}
 			compared, due = servers, time.Now().Add(max(pause, verifyRest*time.Duration(v.hashTime.Load())))
 		}

@@ -1,0 +1,71 @@
+// Package coordinates decides when the network coordinates that agents measure are worth a write to every server's disk.
+//
+// Coordinates never come to rest: they jitter, and drift together without a change of their distances. So a Batch compares
+// distances, and is written as a whole, because coordinates of different ages do not fit together.
+package coordinates
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"berth"
+	"berth/store/gossip"
+)
+
+const (
+	// patience is how long a stored round-trip time may be wrong by a factor of two. The wait is inversely
+	// proportional to the error: a tenth of it for a factor of eleven, and ten times as much for 10 %.
+	patience = 10 * time.Minute
+	// jitter is added to round-trip times before they are compared, since those of a LAN vary severalfold.
+	jitter = time.Millisecond
+)
+
+// Update is a coordinate on its way to a server.
+type Update struct {
+	berth.NodeCoordinate
+	// Measured marks an agent's own report, which may wait. Releases up to 0.5.0 neither send nor read it.
+	Measured bool `json:",omitempty"`
+}
+
+// Batch has the newest unwritten coordinate of each node.
+type Batch struct {
+	began   time.Time
+	updates map[[2]string]berth.NodeCoordinate // by node and segment
+	ordered bool                               // a caller of the API has asked for a write
+}
+
+// NewBatch returns the empty batch that follows a write.
+func NewBatch() *Batch {
+	return &Batch{began: time.Now(), updates: map[[2]string]berth.NodeCoordinate{}}
+}
+
+// Add replaces the node's earlier update.
+func (b *Batch) Add(u Update) {
+	b.updates[[2]string{u.Node, u.Segment}] = u.NodeCoordinate
+	b.ordered = b.ordered || !u.Measured
+}
+
+// Due returns all coordinates if they should be written now, and otherwise none. stored returns a node's
+// coordinate in the catalog, or nil.
+func (b *Batch) Due(stored func(node string) *berth.Coordinate) []berth.NodeCoordinate {
+	all := slices.Collect(maps.Values(b.updates))
+	if b.ordered {
+		return all
+	}
+	age := time.Since(b.began)
+	for _, from := range all {
+		to := all[rand.N(len(all))] // all pairs would be too many, and the next call takes others
+		was, ok := gossip.Distance(stored(from.Node), stored(to.Node))
+		if !ok {
+			return all
+		}
+		is, _ := gossip.Distance(from.Coord, to.Coord)
+		wrongBy := float64((is - was).Abs()) / float64(min(is, was)+jitter)
+		if from.Node != to.Node && wrongBy*float64(age) >= float64(patience) {
+			return all
+		}
+	}
+	return nil
+}

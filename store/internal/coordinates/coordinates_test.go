@@ -1,0 +1,45 @@
+package coordinates
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"berth"
+	"berth/internal/testkit/testutil"
+)
+
+func TestBatch_WaitsTheLongerTheLessDistancesHaveChanged(t *testing.T) {
+	const never = 3 * time.Hour
+	at := func(ms float64) *berth.Coordinate { return &berth.Coordinate{Vec: []float64{ms / 1000}} }
+	stored := map[string]*berth.Coordinate{"a": at(0), "b": at(9)}
+	for name, tc := range map[string]struct {
+		now   map[string]float64
+		byAPI bool
+		want  time.Duration
+	}{
+		"common drift": {now: map[string]float64{"a": 500, "b": 509}, want: never},
+		"alone":        {now: map[string]float64{"a": 500}, want: never},
+		"a tenth more": {now: map[string]float64{"a": 0, "b": 10}, want: 100 * time.Minute},
+		"half":         {now: map[string]float64{"a": 0, "b": 4}, want: 10 * time.Minute},
+		"elevenfold":   {now: map[string]float64{"a": 0, "b": 109}, want: time.Minute},
+		"a new node":   {now: map[string]float64{"a": 0, "c": 1}},
+		"by the API":   {now: map[string]float64{"a": 0.001}, byAPI: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, began := NewBatch(), time.Now()
+				for node, ms := range tc.now {
+					b.Add(Update{berth.NodeCoordinate{Node: node, Coord: at(ms)}, !tc.byAPI})
+				}
+				for ; time.Since(began) < never; time.Sleep(time.Second) {
+					if due := b.Due(func(node string) *berth.Coordinate { return stored[node] }); due != nil {
+						testutil.Equal(t, len(due), len(tc.now))
+						break
+					}
+				}
+				testutil.Equal(t, time.Since(began).Round(time.Minute), tc.want)
+			})
+		})
+	}
+}
