@@ -29,7 +29,7 @@ type localCheck struct {
 	restored      bool        // criticalSince is from before a restart
 	removal       *time.Timer // for DeregisterCriticalServiceAfter
 	end           *time.Timer // of a maintenance with an end; calls endInTime
-	laterOutput   *time.Timer // will write a change of output alone
+	outputWaits   bool        // for host.writeOutputs
 	quickUntil    time.Time   // see check.Task
 	worked        bool        // see noteResult
 	reasons       int         // outputs alone that were written at once since the status changed
@@ -37,7 +37,7 @@ type localCheck struct {
 
 // stop ends everything that runs for the check.
 func (c *localCheck) stop() {
-	for _, t := range []*time.Timer{c.expiry, c.removal, c.end, c.laterOutput} {
+	for _, t := range []*time.Timer{c.expiry, c.removal, c.end} {
 		if t != nil {
 			t.Stop()
 		}
@@ -215,13 +215,9 @@ func (c *localCheck) setResult(status, output string) {
 		c.writeOutput(h.dirty)
 		return
 	}
-	h.log.Info("check changed its status", "check", c.id, "service_id", c.def.ServiceID, "was", old.Status, "is", status)
+	h.changes.Changed(keyCheck+c.id, "check changed its status", "check", c.id, "service_id", c.def.ServiceID, "was", old.Status, "is", status)
 	h.statusChanges++
-	if c.laterOutput != nil {
-		c.laterOutput.Stop()
-		c.laterOutput = nil
-	}
-	c.reasons = 0
+	c.outputWaits, c.reasons = false, 0
 	h.dirty.putCheck(c.id)
 	if c.def.Passive {
 		h.because(keyCheck+c.id, c.src)
@@ -243,18 +239,26 @@ func (c *localCheck) writeOutput(d *dirtySet) {
 		c.reasons++
 		d.putCheck(c.id)
 		signal.Wake(c.host.wake)
-	case c.laterOutput == nil:
-		c.laterOutput = time.AfterFunc(every/2+rand.N(every), func() {
-			c.host.mu.Lock()
-			defer c.host.mu.Unlock()
-			if !c.isCurrent() || c.laterOutput == nil {
-				return
-			}
-			c.laterOutput = nil
-			c.host.dirty.putCheck(c.id)
-			signal.Wake(c.host.wake)
-		})
+	default:
+		c.outputWaits = true
+		if c.host.laterOutputs == nil {
+			c.host.laterOutputs = time.AfterFunc(every/2+rand.N(every), c.host.writeOutputs)
+		}
 	}
+}
+
+// writeOutputs has all waiting outputs written in one log entry. The caller does not hold the mutex.
+func (h *host) writeOutputs() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.laterOutputs = nil
+	for id, c := range h.checks {
+		if c.outputWaits {
+			c.outputWaits = false
+			h.dirty.putCheck(id)
+		}
+	}
+	signal.Wake(h.wake)
 }
 
 // statusChanged updates what depends on the status of the check.

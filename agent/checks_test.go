@@ -63,6 +63,21 @@ func TestAgent_Output_IsReplicatedSeldom(t *testing.T) {
 	})
 }
 
+func TestAgent_OutputsOfAllChecks_ShareAWrite(t *testing.T) {
+	withAgent(t, func(t *testing.T, f *fakeCatalog, a *Agent) {
+		for i := range 20 {
+			def := berth.CheckDefinition{Name: fmt.Sprint(i), Status: "passing", CheckTarget: ttlCheck(time.Hour).CheckTarget}
+			testutil.NoError(t, a.RegisterCheck(t.Context(), &def))
+			testutil.NoError(t, a.UpdateTTL(def.Name, "passing", "new"))
+			advance(time.Second)
+		}
+		before := f.writes()
+		advance(8 * time.Minute)
+		testutil.Equal(t, f.writes()-before, 1)
+		testutil.Equal(t, f.check("19").Output, "new")
+	})
+}
+
 // The catalog says why a check fails as soon as that is known, but does not repeat each new output.
 func TestAgent_FirstOutputsOfFailingCheck_AreReplicatedAtOnce(t *testing.T) {
 	withAgent(t, func(t *testing.T, f *fakeCatalog, a *Agent) {

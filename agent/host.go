@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/agent/check"
+	"berth/internal/flap"
 	"berth/internal/limits/overload"
 	"berth/internal/signal"
 )
@@ -18,6 +19,7 @@ import (
 type host struct {
 	cfg       Config
 	log       *slog.Logger
+	changes   flap.Log // of services and of checks' statuses
 	rules     rules
 	runners   *check.Runners
 	scheduler *check.Scheduler
@@ -34,6 +36,8 @@ type host struct {
 	why     berth.Origin // of the change that is being made; the zero value leaves it to the source
 	logged  lastLogged
 	closed  bool
+
+	laterOutputs *time.Timer // calls writeOutputs; nil: no output waits
 }
 
 // desired is what the sources want.
@@ -92,7 +96,7 @@ func (l lastLogged) isNew(entry, text string) bool {
 
 func newHost(cfg Config) *host {
 	h := &host{
-		cfg: cfg, log: cfg.Logger, rules: rules{cfg, cfg.Logger},
+		cfg: cfg, log: cfg.Logger, changes: flap.Log{Logger: cfg.Logger}, rules: rules{cfg, cfg.Logger},
 		runners: check.NewRunners(check.Config{
 			Logger: cfg.Logger, OutputMax: cfg.CheckOutputMaxSize, Docker: cfg.Docker, Nodes: cfg.Nodes, TLS: cfg.CheckTLS, Own: cfg.Own,
 		}),
@@ -117,7 +121,11 @@ func (h *host) close() {
 	for _, c := range h.checks {
 		c.stop()
 	}
+	if h.laterOutputs != nil {
+		h.laterOutputs.Stop()
+	}
 	h.mu.Unlock()
+	h.changes.Flush()
 	h.runners.Close()
 }
 
@@ -195,11 +203,12 @@ func (h *host) putService(id string, old, svc *localService) {
 	}
 	h.writeService(id)
 	if old == nil {
-		log := h.log.Info
+		args := []any{"service", svc.row.Name, "id", id, "source", svc.src.name}
 		if h.loading {
-			log = h.log.Debug
+			h.log.Debug("service registered", args...)
+		} else {
+			h.changes.Changed(keyService+id, "service registered", args...)
 		}
-		log("service registered", "service", svc.row.Name, "id", id, "source", svc.src.name)
 	}
 	h.notifyAndSync()
 	h.refreshAliases(id)
@@ -254,7 +263,7 @@ func (h *host) removeService(id string, old *localService) {
 			}
 		}
 	}
-	h.log.Info("service deregistered", "service", old.row.Name, "id", id, "source", old.src.name)
+	h.changes.Changed(keyService+id, "service deregistered", "service", old.row.Name, "id", id, "source", old.src.name)
 	h.notifyAndSync()
 }
 

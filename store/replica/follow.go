@@ -245,7 +245,7 @@ func (f *follower) deltas(payload []byte) error {
 			return fmt.Errorf("change stream: %w", err)
 		}
 		r.entryHash = d.EntryHash
-		r.saver.changed(r.version(), payload)
+		r.saver.changed(r.version(), &d, payload)
 	}
 	r.seq = d.Seq
 	return nil

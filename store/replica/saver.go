@@ -9,6 +9,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/datadir"
+	"berth/internal/flap"
 	"berth/internal/signal"
 	"berth/store/state"
 )
@@ -19,7 +20,8 @@ const (
 	saveDelay    = 100 * time.Millisecond // readers that a change wakes go first
 	savePauseMin = 150 * time.Millisecond
 	savePauseMax = 30 * time.Second
-	saveRate     = 512 << 10 // bytes per second
+	saveRate     = 512 << 10        // bytes per second
+	flapDelay    = 10 * time.Minute // for changes that can wait
 
 	// The journal may grow to the size of the file, or to this if it is more.
 	minJournalSize = 1 << 20
@@ -43,19 +45,24 @@ type saver struct {
 	entries []byte     // for the journal; they lead from what is on disk to latest
 	room    int        // bytes that the journal can still take
 	whole   bool       // the journal cannot lead to latest, so the file must be written
+
+	saved *state.Reader // what the disk has, or is being given; nil before the first write
+	flaps flap.Detector
+	later *time.Timer // wakes run for the changes that can wait; nil: there are none
 }
 
 func newSaver(file string, log *slog.Logger) *saver {
 	return &saver{file: file, log: log, wake: make(chan struct{}, 1)}
 }
 
-// changed has v saved, which the payload of a deltas frame has made of the version before. It does
+// changed has v saved, which a deltas frame with this payload has made of the version before. It does
 // not wait for the disk.
-func (s *saver) changed(v *version, payload []byte) {
+func (s *saver) changed(v *version, frame *deltas, payload []byte) {
 	if s.file == "" {
 		return
 	}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.latest = v
 	s.room -= entryHeadSize + len(payload)
 	if s.whole = s.whole || payload == nil || s.room < 0; s.whole {
@@ -63,12 +70,15 @@ func (s *saver) changed(v *version, payload []byte) {
 	} else {
 		s.entries = appendEntry(s.entries, payload)
 	}
-	s.mu.Unlock()
-	signal.Wake(s.wake)
+	if s.whole || !s.canWait(frame) {
+		signal.Wake(s.wake)
+	} else if s.later == nil {
+		s.later = time.AfterFunc(flapDelay, func() { signal.Wake(s.wake) })
+	}
 }
 
 // replaced is changed for a version that does not follow from the one before.
-func (s *saver) replaced(v *version) { s.changed(v, nil) }
+func (s *saver) replaced(v *version) { s.changed(v, nil, nil) }
 
 // run saves changes until ctx ends. Then it writes the file, which older versions can read too.
 func (s *saver) run(ctx context.Context) {
@@ -108,6 +118,13 @@ func (s *saver) save() time.Duration {
 	s.mu.Lock()
 	v, entries, whole := s.latest, s.entries, s.whole
 	s.entries, s.whole = nil, false
+	if v != nil {
+		s.saved = v.state
+	}
+	if s.later != nil {
+		s.later.Stop()
+		s.later = nil
+	}
 	if whole {
 		s.latest, s.room = nil, minJournalSize
 	}

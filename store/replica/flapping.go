@@ -1,0 +1,65 @@
+package replica
+
+import (
+	"slices"
+
+	"berth"
+	"berth/store/state"
+)
+
+// canWait reports whether a frame has only changes of flapping rows, and withdraws nothing that the disk would serve.
+// So the disk keeps a flapping instance at its worst, and no restart brings back what a host has withdrawn.
+// The caller holds the mutex.
+func (s *saver) canWait(frame *deltas) bool {
+	wait := s.saved != nil && len(frame.Queries) == 0
+	for i := range frame.Deltas {
+		d := &frame.Deltas[i]
+		flaps := s.flaps.Changed(d.Key())
+		wait = wait && flaps && !mayWithdraw(s.saved, d)
+	}
+	return wait
+}
+
+// mayWithdraw reports whether DNS could return something from the saved state that it must not return after a change.
+func mayWithdraw(saved *state.Reader, d *state.Delta) bool {
+	switch {
+	case d.Service != nil && d.Deleted:
+		return saved.Instance(d.Service.Node, d.Service.ID) != nil
+	case d.Service != nil:
+		return mayServe(saved, d.Service.Node, d.Service.ID)
+	case d.Check != nil && d.Deleted:
+		return saved.Check(d.Check.Node, d.Check.CheckID) != nil
+	case d.Check != nil && d.Check.ServiceID != "":
+		old := saved.Check(d.Check.Node, d.Check.CheckID)
+		worse := old == nil || old.ServiceID != d.Check.ServiceID || severityOf(d.Check) > severityOf(old)
+		return worse && mayServe(saved, d.Check.Node, d.Check.ServiceID)
+	}
+	return true
+}
+
+func mayServe(saved *state.Reader, node, id string) bool {
+	instance, checks := saved.InstanceChecks(node, id)
+	return instance != nil && !slices.ContainsFunc(checks, func(c *berth.Check) bool { return severityOf(c) == failed })
+}
+
+// severity orders the results of a check by how few queries still get its instance.
+type severity int
+
+const (
+	passing  severity = iota
+	warning           // served without only_passing
+	timedOut          // served with hold_last_healthy
+	failed
+)
+
+func severityOf(c *berth.Check) severity {
+	switch {
+	case c.Status == berth.StatusPassing:
+		return passing
+	case c.Status == berth.StatusWarning:
+		return warning
+	case c.TimedOut():
+		return timedOut
+	}
+	return failed
+}
