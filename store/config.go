@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/config"
+	"berth/store/consensus"
 	"berth/store/gossip"
 	"berth/store/transport"
 )
@@ -125,11 +126,25 @@ type JoinConfig struct {
 // RaftConfig tunes raft.
 type RaftConfig struct {
 	Multiplier        int           `key:"performance.raft_multiplier" default:"1" valid:"1..10" doc:"scales raft's timeouts, 1 to 10; with 1 an election takes about 2 s"`
-	SnapshotThreshold uint64        `key:"raft_snapshot_threshold" default:"16384" valid:"1.." reload:"yes" doc:"log entries between snapshots"`
+	SnapshotThreshold uint64        `key:"raft_snapshot_threshold" default:"16384" valid:"1.." reload:"yes" doc:"log entries between snapshots; fewer large ones unless this is set"`
 	SnapshotInterval  time.Duration `key:"raft_snapshot_interval" default:"30s" valid:">0" reload:"yes" doc:"interval between checks for a due snapshot"`
-	TrailingLogs      uint64        `key:"raft_trailing_logs" default:"10240" valid:"0.." reload:"yes" doc:"log entries kept after a snapshot"`
+	TrailingLogs      uint64        `key:"raft_trailing_logs" default:"10240" valid:"0.." reload:"yes" doc:"log entries kept after a snapshot; fewer large ones unless this is set"`
 	NoPreVote         bool          `key:"raft_prevote_disabled" doc:"disable raft's pre-vote"`
 	SegmentBytes      int           `default:"67108864"` // size of a file of the log
+	TrailingBytes     int64         `default:"67108864"` // of the log's full files, beyond which the oldest are removed early
+
+	// These mark the options that are set, which TrailingBytes does not override. A value other than the default needs no mark.
+	HasThreshold, HasInterval, HasTrailingLogs bool
+}
+
+func (c RaftConfig) settings() consensus.Settings {
+	var defaults RaftConfig
+	_ = config.Complete(&defaults) // they are valid
+	setDefault(&c.TrailingBytes, defaults.TrailingBytes)
+	c.HasThreshold = c.HasThreshold || c.SnapshotThreshold != defaults.SnapshotThreshold
+	c.HasInterval = c.HasInterval || c.SnapshotInterval != defaults.SnapshotInterval
+	c.HasTrailingLogs = c.HasTrailingLogs || c.TrailingLogs != defaults.TrailingLogs
+	return consensus.Settings(c)
 }
 
 // complete fills in defaults and says what is wrong with the configuration.

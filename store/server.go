@@ -203,7 +203,7 @@ func (s *server) tune(c RaftConfig) (apply func(), err error) {
 	if c.SnapshotInterval < minSnapshotInterval {
 		return nil, fmt.Errorf("raft_snapshot_interval: %v is less than %v", c.SnapshotInterval, minSnapshotInterval)
 	}
-	return func() { s.raft.Tune(consensus.Settings(c)) }, nil
+	return func() { s.raft.Tune(c.settings()) }, nil
 }
 
 func (s *server) stats(all map[string]map[string]string) {

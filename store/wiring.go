@@ -139,7 +139,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s.fsm.Fatal, s.fsm.OnClusterID, s.fsm.OnVerify = s.unreadable, s.formation.AdoptClusterID, s.checkpoints.Mark
 	var err error
 	s.raft, err = s.formation.OpenRaft(consensus.Options{
-		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: consensus.Settings(s.cfg.Raft),
+		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: s.cfg.Raft.settings(),
 		Logger: s.log, Network: raftNetwork{s.rpc.Transport, s.credentials.Revoked}, AddressOf: s.directory.AddressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
 		IsOlder: s.directory.IsOlder,

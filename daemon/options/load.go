@@ -197,6 +197,9 @@ func (l *loader) cluster() {
 	}
 	s.Join.LAN, s.Join.WAN = l.joinList("retry_join", s.Join.LAN), l.joinList("retry_join_wan", s.Join.WAN)
 	s.Raft.SegmentBytes = c.SegmentSizeMB << 20
+	s.Raft.HasThreshold = l.given.Has("raft_snapshot_threshold")
+	s.Raft.HasInterval = l.given.Has("raft_snapshot_interval")
+	s.Raft.HasTrailingLogs = l.given.Has("raft_trailing_logs") && s.Raft.TrailingLogs > 0 // a start takes 0 for the default
 	if c.RaftProtocol != 3 {
 		l.warn("raft_protocol = %d is ignored: 3 is the only one", c.RaftProtocol)
 	}

@@ -68,6 +68,17 @@ limits:
 	})
 }
 
+func TestSettings_RaftOptionsCountAsSetEvenAtTheirDefaults(t *testing.T) {
+	for text, want := range map[string][]bool{
+		"raft_snapshot_threshold: 16384": {true, false, false},
+		"raft_snapshot_interval: 30s":    {false, true, false},
+		"raft_trailing_logs: 10240":      {false, false, true},
+	} {
+		r := loaded(t, text).Store.Raft
+		testutil.Equal(t, []bool{r.HasThreshold, r.HasInterval, r.HasTrailingLogs}, want)
+	}
+}
+
 func TestSettings_DevIsFast(t *testing.T) {
 	s := loaded(t, "").Store
 	testutil.Equal(t, s.Gossip.LAN.ProbeInterval, 100*time.Millisecond)

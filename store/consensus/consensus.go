@@ -27,7 +27,6 @@ const (
 	baseHeartbeat = 700 * time.Millisecond
 	baseElection  = 700 * time.Millisecond
 	baseLease     = 400 * time.Millisecond
-	logCacheSize  = 512
 	raftPool      = 3
 	raftTimeout   = 10 * time.Second
 )
@@ -40,6 +39,10 @@ type Settings struct {
 	TrailingLogs      uint64 // entries kept after a snapshot
 	NoPreVote         bool   // elections without a vote before the vote
 	SegmentBytes      int    // size of a file of the log
+	TrailingBytes     int64  // of the log's full files, beyond which the oldest are removed early; 0: no limit
+
+	// These mark the settings that an operator has chosen, which TrailingBytes does not override.
+	HasThreshold, HasInterval, HasTrailingLogs bool
 }
 
 // Options of a Log. Dir, Joining, IsOlder and the callbacks that begin with On may be left out.
@@ -111,6 +114,7 @@ type Log struct {
 	tuning   tuning
 
 	rewindable  rewindableLog              // logs, as raft sees them
+	followers   sync.Map                   // a Position by raft.ServerID, see noteFollower
 	rounds      rounds                     // of Verify
 	barrierTerm atomic.Uint64              // the last term in which this server led and had applied all earlier entries
 	diverged    atomic.Pointer[divergence] // why Stop sets the files aside
@@ -137,11 +141,7 @@ func Open(o Options) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	cache, err := raft.NewLogCache(logCacheSize, disk)
-	if err != nil {
-		return nil, err
-	}
-	l.disk, l.logs, l.stable, l.snaps = disk, cache, disk, disk.snaps
+	l.disk, l.logs, l.stable, l.snaps = disk, &cachedLog{LogStore: disk}, disk, disk.snaps
 	stored, _ := disk.rec.now()
 	l.identity.id = string(stored.Stable[clusterKey])
 	return l, nil
@@ -228,8 +228,11 @@ func (l *Log) replay(upTo uint64) error {
 	return l.opt.Machine.Replay(l.disk, from, upTo)
 }
 
-// Run puts proposals into the log until ctx ends. Then it refuses those that still wait.
-func (l *Log) Run(ctx context.Context) error { return l.batch.run(ctx) }
+// Run puts proposals into the log, and trims it, until ctx ends. Then it refuses those that still wait.
+func (l *Log) Run(ctx context.Context) error {
+	defer signal.Start(ctx, l.keepTrimmed)()
+	return l.batch.run(ctx)
+}
 
 // Propose puts a command into the log, waits until the command has been applied here, and returns the machine's result.
 // berth.ErrNotLeader means that the command was surely not written.

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"berth/internal/datadir/disk"
+	"berth/internal/signal"
 )
 
 // Position is a place in the log. Of two servers, the one whose last entry has the later position has all committed entries
@@ -85,7 +86,8 @@ var errNewerFormat = errors.New("it was written by a newer version of berth, and
 
 // record is the file that keeps facts and reached, each in two copies.
 type record struct {
-	f *lateFile
+	f            *lateFile
+	filesChanged chan struct{} // has one slot
 
 	writing sync.Mutex // held during a change, and guards the next three
 	factsAt pair
@@ -117,6 +119,7 @@ func openRecord(dir string) (*record, error) {
 func newRecord(f *lateFile) *record {
 	return &record{
 		f: f, factsAt: pair{f: f, room: factsRoom}, reachAt: pair{f: f, at: 2 * factsRoom, room: reachedRoom},
+		filesChanged: make(chan struct{}, 1),
 	}
 }
 
@@ -259,7 +262,11 @@ func (r *record) Load(string) (types.PersistentState, error) {
 
 // CommitState replaces the list of the log's files.
 func (r *record) CommitState(s types.PersistentState) error {
-	return r.change(func(f *facts) { f.Log = s })
+	err := r.change(func(f *facts) { f.Log = s })
+	if err == nil {
+		signal.Wake(r.filesChanged)
+	}
+	return err
 }
 
 // GetStable returns one of raft's values.

@@ -122,6 +122,9 @@ func (s *snapshots) noteNewest(upTo Position) {
 	}
 }
 
+// newestIndex is 0 if there is no snapshot.
+func (s *snapshots) newestIndex() uint64 { return cmp.Or(s.newest.Load(), new(Position)).Index }
+
 func (s *snapshots) metaFile(id string) string { return filepath.Join(s.dir, id, "meta.json") }
 
 // seal adds a line with the checksum to the metadata. If a crash comes before, the snapshot counts as one of an older version.

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -20,6 +21,13 @@ func (l *Log) Tune(c Settings) {
 	defer l.tuning.mu.Unlock()
 	l.tuning.set = &c
 	l.tuned()
+}
+
+// settings returns the options in force.
+func (l *Log) settings() Settings {
+	l.tuning.mu.Lock()
+	defer l.tuning.mu.Unlock()
+	return *cmp.Or(l.tuning.set, &l.opt.Settings)
 }
 
 // tuned passes the options of a reload to a running raft. The caller holds the mutex of l.tuning.

@@ -124,6 +124,23 @@ func header(message any) raft.RPCHeader { return message.(raft.WithRPCHeader).Ge
 func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if isHeartbeat(req) {
+		return t.appendPart(id, addr, req, resp)
+	}
+	for part := range parts(req) {
+		err := t.appendPart(id, addr, part, resp)
+		accepted := err == nil && resp.Success
+		t.log.noteFollower(id, Position{req.Term, req.PrevLogEntry}, accepted)
+		if !accepted {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t raftTransport) appendPart(id raft.ServerID, addr raft.ServerAddress,
+	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	if t.log.unvetted() {
 		return errStarting
 	}
@@ -141,11 +158,14 @@ func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 func (t raftTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress,
 	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	at := Position{req.Term, req.LastLogIndex}
+	defer func() { t.log.noteFollower(id, at, resp.Success) }()
 	// The response to a snapshot does not say who gave it, but that to a heartbeat does.
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term}
 	if err := t.AppendEntries(id, addr, heartbeat, new(raft.AppendEntriesResponse)); err != nil {
 		return err
 	}
+	t.log.noteFollower(id, at, true)
 	return t.NetworkTransport.InstallSnapshot(id, addr, seal(t.log, id, req), resp, data)
 }
 
@@ -193,9 +213,15 @@ type sealedPipeline struct {
 	to  raft.ServerID
 }
 
-// AppendEntries queues entries.
+// AppendEntries queues entries. Raft takes each response from the pipeline's Consumer, together with its request.
 func (p sealedPipeline) AppendEntries(
-	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
-) (raft.AppendFuture, error) {
-	return p.AppendPipeline.AppendEntries(seal(p.log, p.to, req), resp)
+	req *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse,
+) (last raft.AppendFuture, err error) {
+	for part := range parts(req) {
+		if last, err = p.AppendPipeline.AppendEntries(seal(p.log, p.to, part), new(raft.AppendEntriesResponse)); err != nil {
+			break
+		}
+	}
+	p.log.noteFollower(p.to, Position{req.Term, req.PrevLogEntry}, err == nil)
+	return last, err
 }

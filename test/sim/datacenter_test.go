@@ -84,8 +84,10 @@ func (s *schedule) newHost(dc *datacenter, server bool) *host {
 	cfg.SetUpByInit, cfg.RejoinAfter = true, true
 	cfg.ACL = store.ACLConfig{Mode: berth.ACLDeny, Primary: "dc1", InitialToken: managementToken}
 	cfg.ReconnectAfter = s.plan.reapAfter
-	if s.plan.compacts {
+	if s.plan.compacts && h.index%2 == 0 {
 		cfg.Raft.SnapshotThreshold, cfg.Raft.TrailingLogs = 50, 20
+	} else if s.plan.compacts {
+		cfg.Raft.SegmentBytes, cfg.Raft.TrailingBytes = 8<<10, 8<<10
 	}
 	s.hosts = append(s.hosts, h)
 	return h

@@ -1,0 +1,106 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
+
+	"berth/internal/backoff"
+	"berth/internal/signal"
+)
+
+// Raft compacts its log by the number of entries, whatever their size. This file adds a limit in bytes.
+
+// trimAgain is the pause while something keeps the log above its limit.
+const trimAgain = 10 * time.Second
+
+// keepTrimmed trims the log at the start, and whenever its list of files has changed, until ctx ends.
+func (l *Log) keepTrimmed(ctx context.Context) {
+	retry := backoff.Backoff{Min: trimAgain, Max: 10 * time.Minute}
+	for l.disk != nil && ctx.Err() == nil {
+		settings := l.settings()
+		done, err := l.trim(ctx, settings)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil:
+			l.log.Warn("the raft log cannot be trimmed; trying again", "err", err)
+			_ = backoff.SleepOr(ctx, retry.Next(), l.disk.rec.filesChanged)
+			continue
+		case settings.HasInterval:
+			_ = backoff.Sleep(ctx, settings.SnapshotInterval)
+		case done:
+			signal.Await(ctx, l.disk.rec.filesChanged)
+		default:
+			_ = backoff.SleepOr(ctx, trimAgain, l.disk.rec.filesChanged)
+		}
+		retry.Reset()
+	}
+}
+
+// trim removes the files that exceed TrailingBytes, after a snapshot if need be. It reports whether all of them are gone.
+func (l *Log) trim(ctx context.Context, s Settings) (done bool, err error) {
+	r, excess := l.raft.Load(), l.disk.excess(s.TrailingBytes)
+	if r == nil || excess == 0 {
+		return excess == 0, nil
+	}
+	keepFrom := min(excess+1, l.neededFrom())
+	if last := r.LastIndex(); s.HasTrailingLogs {
+		keepFrom = min(keepFrom, last-min(last, s.TrailingLogs))
+	}
+	if l.disk.snaps.newestIndex() < keepFrom && r.AppliedIndex() >= keepFrom && !s.HasThreshold {
+		if err := l.snapshot(ctx); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+			return false, err
+		}
+	}
+	upTo := l.disk.lastFileBefore(min(keepFrom, l.disk.snaps.newestIndex(), l.neededFrom()))
+	if upTo > 0 { // not by storage.DeleteRange, which could take this for the end of a log that raft has just emptied
+		err = l.disk.write(func(w *wal.WAL) error { return w.DeleteRange(1, upTo) })
+	}
+	return upTo == excess, err
+}
+
+// snapshot does not outlast ctx, because raft may be waiting for a failed disk until Stop.
+func (l *Log) snapshot(ctx context.Context) error {
+	result := make(chan error, 1)
+	go func() { result <- l.wait(l.raft.Load().Snapshot()) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// excess returns the last index of the files that lie before the newest keep bytes of full files, or 0. The log may also be as
+// large as the snapshot, so that snapshots never cost more writes than the log does.
+func (d *storage) excess(keep int64) uint64 {
+	f, _ := d.rec.now()
+	if keep == 0 || len(f.Log.Segments) == 0 {
+		return 0
+	}
+	if all, _ := d.snaps.List(); len(all) > 0 {
+		keep = max(keep, all[0].Size)
+	}
+	for _, file := range slices.Backward(f.Log.Segments[:len(f.Log.Segments)-1]) {
+		if keep <= 0 {
+			return file.MaxIndex
+		}
+		keep -= int64(file.SizeLimit)
+	}
+	return 0
+}
+
+// lastFileBefore returns the last index of the newest full file that ends before an entry, or 0.
+func (d *storage) lastFileBefore(index uint64) (last uint64) {
+	f, _ := d.rec.now()
+	for _, file := range f.Log.Segments {
+		if file.MaxIndex < index {
+			last = max(last, file.MaxIndex)
+		}
+	}
+	return last
+}

@@ -1,0 +1,121 @@
+package store_test
+
+import (
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/testkit/memnet"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
+	"berth/store"
+)
+
+// trimmed returns servers that keep one full file of their log, which takes four writes of overwrite.
+func trimmed(t *testing.T, servers int, raft store.RaftConfig) (c *testcluster.Cluster, leader int) {
+	raft.SegmentBytes, raft.TrailingBytes = 64<<10, 64<<10
+	c = testcluster.New(t, testcluster.Options{Servers: servers, Disk: true, Configure: func(_ int, c *store.Config) { c.Raft = raft }})
+	c.WaitVoters(servers, time.Minute)
+	return c, c.WaitLeader(time.Minute)
+}
+
+func overwrite(t *testing.T, n *testcluster.Node, key string, times int) {
+	for i := range times {
+		entry := berth.KVEntry{Key: key, Value: make([]byte, 16<<10), Flags: uint64(i + 1)}
+		_, err := n.KVApply(t.Context(), berth.KVOp{Verb: berth.KVSet, Entry: entry})
+		testutil.NoError(t, err)
+		time.Sleep(20 * time.Millisecond)
+	}
+}
+
+// logFiles are in order, and named after their first index.
+func logFiles(t *testing.T, c *testcluster.Cluster, i int) []string {
+	files, err := filepath.Glob(filepath.Join(c.Config(i).DataDir, "raft/wal/*.wal"))
+	testutil.NoError(t, err)
+	return files
+}
+
+func requireLogFiles(t *testing.T, c *testcluster.Cluster, i, least, most int) {
+	t.Helper()
+	if files := logFiles(t, c, i); len(files) < least || len(files) > most {
+		t.Errorf("server %d has %d log files, want %d to %d", i, len(files), least, most)
+	}
+}
+
+func raftStat(t *testing.T, n *testcluster.Node, name string) int {
+	value, err := strconv.Atoi(n.Stats()["raft"][name])
+	testutil.NoError(t, err)
+	return value
+}
+
+func TestTrim_YieldsOnlyToOptionsAndALargeState(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		raft              store.RaftConfig
+		keys, least, most int
+	}{
+		"defaults":                   {least: 2, most: 2},
+		"a large state":              {keys: 30, least: 8, most: 10},
+		"trailing logs":              {raft: store.RaftConfig{TrailingLogs: 40}, least: 11, most: 12},
+		"trailing logs set as given": {raft: store.RaftConfig{HasTrailingLogs: true}, least: 25, most: 26},
+		"threshold":                  {raft: store.RaftConfig{SnapshotThreshold: 1000}, least: 25, most: 26},
+		"interval":                   {raft: store.RaftConfig{SnapshotInterval: time.Hour}, least: 25, most: 26},
+		"short interval":             {raft: store.RaftConfig{SnapshotInterval: time.Second}, least: 2, most: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testcluster.Simulate(t, func(t *testing.T) {
+				c, _ := trimmed(t, 1, tc.raft)
+				for i := range tc.keys {
+					overwrite(t, c.Nodes[0], strconv.Itoa(i), 1)
+				}
+				overwrite(t, c.Nodes[0], "k", 100)
+				time.Sleep(2 * time.Second)
+				requireLogFiles(t, c, 0, tc.least, tc.most)
+
+				c.Kill(0)
+				c.Config(0).Raft = store.RaftConfig{SegmentBytes: 64 << 10, TrailingBytes: 64 << 10}
+				c.Start(0)
+				time.Sleep(15 * time.Second)
+				requireLogFiles(t, c, 0, 2, 2+tc.keys)
+				entry, _, err := c.Nodes[0].KVGet(t.Context(), "k", berth.QueryOptions{})
+				testutil.NoError(t, err)
+				testutil.Equal(t, entry.Flags, uint64(100))
+			})
+		})
+	}
+}
+
+func TestTrim_WaitsForASlowFollowerAndNotForADeadOne(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c, lead := trimmed(t, 3, store.RaftConfig{})
+		slow := (lead + 1) % 3
+		c.Kill(slow)
+		overwrite(t, c.Nodes[lead], "k", 40)
+		requireLogFiles(t, c, lead, 2, 3)
+
+		// Four files are written while one message is on its way.
+		c.Impair(c.Nodes[slow], c.Nodes[lead], memnet.Link{Delay: 330 * time.Millisecond})
+		c.Start(slow)
+		time.Sleep(100 * time.Millisecond) // until its raft runs
+		for i := 0; i < 200 && raftStat(t, c.Nodes[slow], "last_log_index") < 40; i++ {
+			overwrite(t, c.Nodes[lead], "k", 5)
+		}
+		for range 20 {
+			overwrite(t, c.Nodes[lead], "k", 5)
+			oldest, _, _ := strings.Cut(filepath.Base(logFiles(t, c, lead)[0]), "-")
+			first, err := strconv.Atoi(oldest)
+			testutil.NoError(t, err)
+			if has := raftStat(t, c.Nodes[slow], "last_log_index"); has < first {
+				t.Fatalf("the follower's log ends at %d, and the leader's begins at %d", has, first)
+			}
+		}
+		time.Sleep(25 * time.Second)
+		for i := range c.Nodes {
+			requireLogFiles(t, c, i, 1, 2)
+		}
+	})
+}
