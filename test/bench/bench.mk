@@ -37,8 +37,11 @@ bench-api: build ## the HTTP API in a cluster (CONSUL=/path compares), then of o
 	@test/bench/api/bench.sh -blocked 10000 | tail -n 1
 	@test/bench/api/bench.sh -checks 2000 | tail -n 1
 
-bench-rest: build ## CPU and memory of idle agents
-	@test/bench/rest/bench.sh
+REST ?= 10m
+bench-rest: hosts-image ## whole hosts beside the last release (CONSUL=/path adds Consul): REST=10m idle, then with a crash loop
+	@scripts/setup.sh e2fsprogs
+	@BERTH_REQUIRE_DOCKER=1 $(BERTH_FETCH) hosts
+	CONSUL='$(abspath $(CONSUL))' $(GO) test -vet off -tags hosts -timeout 0 -count=1 -v -run TestFigures_Rest ./test/hosts -rest $(REST)
 
 bench-growth: build ## CPU and memory at ten times the size; GROWTH_ARGS='-only kv' filters
 	@$(GO) run ./test/bench/growth -baseline '$(BASELINE)' $(GROWTH_ARGS) $(BINARY)
