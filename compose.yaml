@@ -13,6 +13,8 @@
 #
 # One service builds each image: parallel builds of one tag fail with the containerd image store.
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 x-settings: &settings ./compose/two-datacenters:/demo:ro,z
 # The file, for Docker Desktop. With live-restore, restart the demo after dockerd (docs/install.md#dockers-socket).
 x-socket: &socket /var/run/docker.sock:/var/run/docker.sock
@@ -25,6 +27,7 @@ x-agent: &agent
   <<: *quiet
   image: berth
   pull_policy: never
+  logging: *logging
   restart: unless-stopped
   stop_grace_period: 20s
 
@@ -37,6 +40,7 @@ x-app: &app
   <<: *quiet
   image: berth-webapp
   pull_policy: never
+  logging: *logging
   command: ["8080"]
 
 services:
@@ -120,6 +124,7 @@ services:
     image: berth-dropin
     pull_policy: never
     build: {context: ., target: dropin}
+    logging: *logging
     entrypoint: [sh, /demo/welcome.sh]
     dns: 10.21.7.53
     environment: {BERTH_HTTP_ADDR: "10.21.7.53:8500", no_proxy: "*"}

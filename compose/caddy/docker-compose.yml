@@ -6,11 +6,14 @@
 #
 # `make demo-caddy` drives it under load.
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 services:
   berth:
     image: berth
     pull_policy: never
     build: ../..
+    logging: *logging
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
@@ -23,6 +26,7 @@ services:
     image: berth-webapp
     pull_policy: never
     build: ../../test/webapp
+    logging: *logging
     # After the stop signal the server keeps serving for 6 s. At the signal it leaves DNS. Caddy queries
     # every second, so no request is lost.
     command: ["-drain", "6s", "8080"]
@@ -38,6 +42,7 @@ services:
 
   caddy:
     image: ${CADDY_IMAGE:-caddy:2}
+    logging: *logging
     restart: unless-stopped
     volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro,z"]
     ports: ["127.0.0.1:21380:80"]

@@ -11,6 +11,7 @@ name: berth-gateway
 services:
   caddy:
     image: caddy:2
+    logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
     restart: always
     volumes: ["./Caddyfile:/etc/caddy/Caddyfile:ro,z"]
     ports: ["${PRIVATE_IP:?}:80:80"]

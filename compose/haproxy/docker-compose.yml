@@ -6,11 +6,14 @@
 #
 # `make demo-haproxy` drives it under load.
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 services:
   berth:
     image: berth
     pull_policy: never
     build: ../..
+    logging: *logging
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
@@ -23,6 +26,7 @@ services:
     image: berth-webapp
     pull_policy: never
     build: ../../test/webapp
+    logging: *logging
     # After the stop signal the server keeps serving for 6 s. At the signal it leaves DNS. HAProxy
     # notices within 0.1 s and uses it for 1 s more, so no request is lost.
     command: ["-drain", "6s", "8080"]
@@ -39,6 +43,7 @@ services:
 
   haproxy:
     image: ${HAPROXY_IMAGE:-haproxy:2.8}
+    logging: *logging
     restart: unless-stopped
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z"]
     ports: ["127.0.0.1:21080:8080", "127.0.0.1:21081:8404"]

@@ -9,8 +9,11 @@
 #
 # `make demo-mysql` drives it. The passwords are for this demonstration only.
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 x-database: &database
   image: ${MARIADB_IMAGE:-mariadb:10.11}
+  logging: *logging
   user: mysql
   entrypoint: [sh, /demo/start.sh]
   volumes: ["./mariadb:/demo:ro,z"]
@@ -27,6 +30,7 @@ services:
     image: berth
     pull_policy: never
     build: ../..
+    logging: *logging
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
@@ -49,6 +53,7 @@ services:
   failover:
     image: berth-failover-mariadb
     pull_policy: never
+    logging: *logging
     build:
       context: ../..
       dockerfile: compose/mysql-failover/Dockerfile

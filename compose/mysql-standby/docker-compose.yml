@@ -1,8 +1,11 @@
 # mysql.service.consul is the primary, or a read-only replica while the primary is down.
 # compose/mysql-failover/README.md has the steps. The passwords are for this demonstration only.
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 x-database: &database
   image: ${MARIADB_IMAGE:-mariadb:10.11}
+  logging: *logging
   user: mysql
   entrypoint: [sh, /demo/start.sh]
   volumes: ["../mysql-failover/mariadb:/demo:ro,z"]
@@ -18,6 +21,7 @@ services:
     image: berth
     pull_policy: never
     build: ../..
+    logging: *logging
     command: agent -server -bootstrap-expect 1 -node mysql-standby -data-dir /data
     environment:
       BERTH_REGISTRATOR_CONSTRAINT: label(berth.stack)=mysql-standby # only this stack; you do not need this line
@@ -39,6 +43,7 @@ services:
   # The application: docker compose run --rm sql 'SELECT 1'
   sql:
     image: ${MARIADB_IMAGE:-mariadb:10.11}
+    logging: *logging
     entrypoint: [mariadb, --no-defaults, -N, -B, -h, mysql.service.consul, -u, app, -papp, -D, shop, -e]
     dns: 10.21.6.53
     profiles: [client]

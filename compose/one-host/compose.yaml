@@ -4,11 +4,14 @@
 #   docker compose run --rm get http://web.service.consul:8080
 #   http://127.0.0.1:8500/ui/     in a browser on this host
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 services:
   berth:
     image: berth
     pull_policy: never
     build: ../..
+    logging: *logging
     # One server that this host's programs reach at 127.0.0.1, and containers at the address of docker0: there it answers DNS on port 53.
     command: agent -server -bootstrap-expect 1 -data-dir /data -bind 127.0.0.1 -advertise '{{ GetInterfaceIP "docker0" }}'
     environment:
@@ -31,6 +34,7 @@ services:
     image: berth-webapp
     pull_policy: never
     build: ../../test/webapp
+    logging: *logging
     command: -name "hello from web" 8080
     ports: ["8080:8080"]
     labels: {SERVICE_8080_NAME: web}
@@ -39,6 +43,7 @@ services:
   get:
     image: berth-webapp
     pull_policy: never
+    logging: *logging
     profiles: [get]
     entrypoint: [/webapp, -get]
     network_mode: host

@@ -11,6 +11,7 @@ services:
   berth:
     image: berth
     pull_policy: never # remove this line if the image comes from your registry
+    logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
     command: sidecar
     network_mode: host
     user: "0:0" # may read Docker's socket on every host

@@ -7,9 +7,12 @@
 # Two agents play two hosts on one engine: each registers the containers with its own label berth.host.
 # `make demo-traefik` drives it under load.
 
+x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
+
 x-berth: &berth
   image: berth
   pull_policy: never
+  logging: *logging
   command: agent -config-file /etc/berth/berth.yaml
   restart: unless-stopped
   user: "0:0" # the group of Docker's socket differs from host to host
@@ -19,6 +22,7 @@ x-berth: &berth
 x-web: &web
   image: berth-webapp
   pull_policy: never
+  logging: *logging
   # After the stop signal the server keeps serving for 6 s. At the signal it becomes critical in the
   # catalog. Traefik follows within 2 s, so no request is lost.
   command: ["-drain", "6s", "8080"]
@@ -59,6 +63,7 @@ services:
 
   traefik:
     image: ${TRAEFIK_IMAGE:-traefik:v3.6}
+    logging: *logging
     restart: unless-stopped
     volumes: ["./traefik.yml:/etc/traefik/traefik.yml:ro,z"]
     ports: ["127.0.0.1:21480:80", "127.0.0.1:21481:8080"]

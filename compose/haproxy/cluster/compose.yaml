@@ -6,6 +6,7 @@ name: haproxy
 services:
   haproxy:
     image: haproxy:2.8
+    logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
     restart: always
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro,z"]
     ports: ["${PRIVATE_IP:?}:8000:8000"]

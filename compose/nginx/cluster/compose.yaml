@@ -6,6 +6,7 @@ name: nginx
 services:
   nginx:
     image: nginx:1.30 # SRV records need 1.27.3 or later
+    logging: {driver: json-file, options: {max-size: 10m, max-file: "3"}}
     restart: always
     volumes: ["./default.conf:/etc/nginx/conf.d/default.conf:ro,z"]
     ports: ["${PRIVATE_IP:?}:8001:80"]
