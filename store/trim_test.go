@@ -3,7 +3,6 @@ package store_test
 import (
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -31,16 +30,11 @@ func overwrite(t *testing.T, n *testcluster.Node, key string, times int) {
 	}
 }
 
-// logFiles are in order, and named after their first index.
-func logFiles(t *testing.T, c *testcluster.Cluster, i int) []string {
-	files, err := filepath.Glob(filepath.Join(c.Config(i).DataDir, "raft/wal/*.wal"))
-	testutil.NoError(t, err)
-	return files
-}
-
 func requireLogFiles(t *testing.T, c *testcluster.Cluster, i, least, most int) {
 	t.Helper()
-	if files := logFiles(t, c, i); len(files) < least || len(files) > most {
+	files, err := filepath.Glob(filepath.Join(c.Config(i).DataDir, "raft/wal/*.wal"))
+	testutil.NoError(t, err)
+	if len(files) < least || len(files) > most {
 		t.Errorf("server %d has %d log files, want %d to %d", i, len(files), least, most)
 	}
 }
@@ -100,18 +94,11 @@ func TestTrim_WaitsForASlowFollowerAndNotForADeadOne(t *testing.T) {
 		// Four files are written while one message is on its way.
 		c.Impair(c.Nodes[slow], c.Nodes[lead], memnet.Link{Delay: 330 * time.Millisecond})
 		c.Start(slow)
-		time.Sleep(100 * time.Millisecond) // until its raft runs
-		for i := 0; i < 200 && raftStat(t, c.Nodes[slow], "last_log_index") < 40; i++ {
-			overwrite(t, c.Nodes[lead], "k", 5)
-		}
-		for range 20 {
-			overwrite(t, c.Nodes[lead], "k", 5)
-			oldest, _, _ := strings.Cut(filepath.Base(logFiles(t, c, lead)[0]), "-")
-			first, err := strconv.Atoi(oldest)
-			testutil.NoError(t, err)
-			if has := raftStat(t, c.Nodes[slow], "last_log_index"); has < first {
-				t.Fatalf("the follower's log ends at %d, and the leader's begins at %d", has, first)
-			}
+		behind := raftStat(t, c.Nodes[lead], "last_log_index")
+		overwrite(t, c.Nodes[lead], "k", 400)
+		// A follower that gets one snapshot after another learns of no commit.
+		if index := raftStat(t, c.Nodes[slow], "commit_index"); index < behind+200 {
+			t.Errorf("the follower has committed up to %d of %d", index, behind+400)
 		}
 		time.Sleep(25 * time.Second)
 		for i := range c.Nodes {

@@ -66,10 +66,15 @@ func (c *cachedLog) StoreLogs(entries []*raft.Log) error {
 
 // DeleteRange removes entries at one end of the log.
 func (c *cachedLog) DeleteRange(low, high uint64) error {
+	c.forget(low, high)
+	return c.LogStore.DeleteRange(low, high)
+}
+
+// forget empties the cache if it has an entry of the range.
+func (c *cachedLog) forget(low, high uint64) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if slices.ContainsFunc(c.newest, func(e *raft.Log) bool { return low <= e.Index && e.Index <= high }) {
 		c.newest, c.bytes = nil, 0
 	}
-	c.mu.Unlock()
-	return c.LogStore.DeleteRange(low, high)
 }

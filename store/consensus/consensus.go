@@ -102,7 +102,8 @@ type Log struct {
 	logs   raft.LogStore
 	stable raft.StableStore
 	snaps  raft.SnapshotStore
-	disk   *storage // nil in memory
+	disk   *storage  // nil in memory
+	cache  cachedLog // in front of disk
 	trans  *raft.NetworkTransport
 	raft   atomic.Pointer[raft.Raft]
 	notify chan bool // leadership gained and lost, in order
@@ -141,7 +142,8 @@ func Open(o Options) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.disk, l.logs, l.stable, l.snaps = disk, &cachedLog{LogStore: disk}, disk, disk.snaps
+	l.cache.LogStore = disk
+	l.disk, l.logs, l.stable, l.snaps = disk, &l.cache, disk, disk.snaps
 	stored, _ := disk.rec.now()
 	l.identity.id = string(stored.Stable[clusterKey])
 	return l, nil

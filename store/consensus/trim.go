@@ -58,6 +58,7 @@ func (l *Log) trim(ctx context.Context, s Settings) (done bool, err error) {
 	}
 	upTo := l.disk.lastFileBefore(min(keepFrom, l.disk.snaps.newestIndex(), l.neededFrom()))
 	if upTo > 0 { // not by storage.DeleteRange, which could take this for the end of a log that raft has just emptied
+		l.cache.forget(1, upTo)
 		err = l.disk.write(func(w *wal.WAL) error { return w.DeleteRange(1, upTo) })
 	}
 	return upTo == excess, err
