@@ -56,7 +56,7 @@ func (c *addressBook) move(old, now *inspected) {
 		c.m.Store(ip, who)
 		if c.changed != nil {
 			c.changed(ip, lookups.Container{
-				ID: now.ID, Name: now.Name, Aliases: now.aliases, Started: now.state.started,
+				ID: now.ID, Name: now.Name, Aliases: now.aliases, Started: now.stamps.started,
 			})
 		}
 	}

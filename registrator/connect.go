@@ -157,6 +157,7 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	eng.clock = &w.clock
 	info, err := w.handshake(ctx, eng, ep)
 	if err != nil {
 		return eng, err
@@ -171,7 +172,7 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 		}
 		return fmt.Errorf("event stream ended: %w", err)
 	})
-	g.Go(func() error { return watchdog(cctx, eng) })
+	g.Go(func() error { return watchdog(cctx, eng, since) })
 	g.Go(func() error { return w.listLoop(cctx, eng, info, ready) })
 	g.Go(func() error { return w.followTopology(cctx, eng, info) })
 	if info.podman {
@@ -255,16 +256,14 @@ func (w *watcher) since(info engineInfo) time.Time {
 }
 
 // watchdog ends the connection after two failed pings: the stream of an engine that hangs has no end.
-func watchdog(ctx context.Context, eng *engine) error {
+func watchdog(ctx context.Context, eng *engine, since time.Time) error {
 	for {
 		if backoff.Sleep(ctx, pingEvery) != nil {
 			return nil
 		}
 		var err error
 		for range 2 {
-			pctx, cancel := context.WithTimeout(ctx, pingTimeout)
-			err = eng.ping(pctx)
-			cancel()
+			err = eng.ping(ctx)
 			if err == nil || ctx.Err() != nil {
 				break
 			}
@@ -274,6 +273,9 @@ func watchdog(ctx context.Context, eng *engine) error {
 		}
 		if err != nil {
 			return fmt.Errorf("two pings failed: %w", err)
+		}
+		if eng.podman.Load() && eng.clock.stamp(time.Now()).Before(since) {
+			return errReconnect // the clock was set back, and Podman applies since to new events too
 		}
 	}
 }

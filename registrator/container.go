@@ -10,7 +10,7 @@ import (
 	"berth/registrator/labels"
 )
 
-// inspected is a container as an inspect shows it. It is not changed after the engine returned it.
+// inspected is a container as an inspect shows it. It is not changed after convertTimes.
 type inspected struct {
 	labels.Container
 	state       containerState
@@ -20,6 +20,7 @@ type inspected struct {
 	created     time.Time
 	restarts    int // by its restart policy, since it was last started by hand
 	autoRemove  bool
+	stamps      stamps
 	pod         string // ID of the Podman pod whose network it has
 
 	aliases, links []string // see dockerNames
@@ -31,6 +32,12 @@ type inspected struct {
 	startPeriod   time.Duration // of its HEALTHCHECK
 	probeInterval time.Duration // likewise
 	probesFail    bool          // enough of its last probes have failed to make a healthy container unhealthy
+}
+
+// stamps are by the engine's wall clock, so they give neither an order nor an age. See convertTimes.
+type stamps struct {
+	created, started, finished time.Time
+	failing                    time.Time // the first of the probes that probesFail counts
 }
 
 type containerState struct {
@@ -80,8 +87,9 @@ type event struct {
 	action string
 	id     string // of the actor
 	attrs  map[string]string
-	at     int64 // engine clock, nanoseconds
-	podman bool  // of Podman
+	stamp  int64     // engine clock, nanoseconds
+	at     time.Time // by the monotonic clock
+	podman bool      // of Podman
 }
 
 // engineInfo is what an engine says about itself.

@@ -29,17 +29,16 @@ const (
 )
 
 // ending collects the events that say how a container's run has ended. They may come in any order.
-// Times are by the engine's clock.
 type ending struct {
-	crashedAt int64 // the last run crashed then; 0: it did not, or the next one has started
+	crashedAt time.Time // the last run crashed then; zero: it did not, or the next one has started
 
 	starting bool // the last result of isStarting
 	unready  int  // runs in a row that have ended while starting
 
 	die      *event // not judged yet
 	kills    []*event
-	oom      int64
-	stopped  int64
+	oom      time.Time
+	stopped  time.Time
 	services []string // what the container had registered last
 
 	startError string // that judgeStart has seen last
@@ -53,7 +52,7 @@ func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 		e.die = ev
 	case "oom":
 		e.oom = ev.at
-		if crash != nil && time.Duration(ev.at-crash.Last.UnixNano()).Abs() < eventSlack {
+		if crash != nil && ev.at.Sub(crash.Last).Abs() < eventSlack {
 			crash.OOM = true
 			s.exitCauses.put(rec.id, crash.Cause(), now)
 			s.save.fire()
@@ -63,20 +62,19 @@ func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 	case "kill":
 		e.kills = append(e.kills[max(0, len(e.kills)+1-keptKills):], ev)
 	}
-	if crash != nil && rec.last != nil && rec.askedToStop(rec.last, crash.Last.UnixNano()) {
+	if crash != nil && rec.last != nil && rec.askedToStop(rec.last, crash.Last) {
 		s.closeCrash(rec.id)
 		s.exitCauses.forget(rec.id)
 	}
 }
 
 // askedToStop reports whether somebody asked for the end that came at the time at.
-func (rec *record) askedToStop(c *inspected, at int64) bool {
+func (rec *record) askedToStop(c *inspected, at time.Time) bool {
 	e := &rec.ending
-	return e.stopped >= at || slices.ContainsFunc(e.kills, func(ev *event) bool {
+	return !e.stopped.Before(at) || slices.ContainsFunc(e.kills, func(ev *event) bool {
 		hold := c.holdAfter(signalNumber(ev.attrs["signal"]))
-		started := c.state.started.UnixNano()
-		earlierRun := ev.at < started && started < at
-		return hold > 0 && !earlierRun && ev.at < at+int64(eventSlack) && at-ev.at < int64(hold)
+		earlierRun := ev.at.Before(c.state.started) && c.state.started.Before(at)
+		return hold > 0 && !earlierRun && ev.at.Sub(at) < eventSlack && at.Sub(ev.at) < hold
 	})
 }
 
@@ -86,7 +84,7 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 	if c != nil {
 		if end, ok := s.newEnd(rec, c, now); ok {
 			s.exitCauses.forget(rec.id)
-			rec.ending.crashedAt = 0
+			rec.ending.crashedAt = time.Time{}
 			if rec.ending.starting {
 				rec.ending.unready++
 			} else {
@@ -120,7 +118,8 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 
 // runEnd is the end of one run of a container.
 type runEnd struct {
-	at        int64
+	at        time.Time
+	stamp     time.Time // as the engine shows it
 	code      int
 	oom       bool
 	witnessed bool // a request to stop would have been seen
@@ -130,13 +129,13 @@ type runEnd struct {
 // cannot come any more.
 func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) {
 	e, finished := &rec.ending, c.state.finished
-	end := runEnd{at: finished.UnixNano(), code: c.state.exitCode}
+	end := runEnd{at: finished, stamp: c.stamps.finished, code: c.state.exitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
 	_, wasUnseen := rec.phase.(*unseen)
 	wasRegistered := (len(rec.defs) > 0 || len(e.services) > 0) && !rec.stopped()
 	switch ev := e.die; {
 	case ev != nil:
-		e.die, end.at = nil, ev.at
+		e.die, end.at, end.stamp = nil, ev.at, time.Unix(0, ev.stamp)
 		end.witnessed = !ev.podman // Podman has no event for a stop signal
 		if code, ok := ev.exitCode(); ok && !c.shadows("exitCode", "containerExitCode") {
 			end.code = code
@@ -146,9 +145,9 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	case c.state.up() || !missed || !wasRegistered || !wasUnseen && !rec.running():
 		return end, false
 	}
-	end.oom = !c.state.up() && c.state.oomKilled || end.at-e.oom < int64(eventSlack)
+	end.oom = !c.state.up() && c.state.oomKilled || end.at.Sub(e.oom) < eventSlack
 	known := s.crashes[rec.id]
-	return end, known == nil || end.at > known.Last.UnixNano()
+	return end, known == nil || end.at.After(known.Last)
 }
 
 // isStarting reports whether names that the container's labels ask for wait for its HEALTHCHECK's first result.
@@ -175,10 +174,9 @@ func (rec *record) crashed(c *inspected, end runEnd) bool {
 const exitKilled = 137
 
 func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) {
-	at := time.Unix(0, end.at).UTC()
 	crash := problems.Crash{
 		ContainerID: rec.id, Container: c.Name, AutoRemove: c.autoRemove,
-		ExitCode: end.code, OOM: end.oom, Since: at, Last: at, Count: 1,
+		ExitCode: end.code, OOM: end.oom, Since: end.stamp.UTC(), Last: end.at, Count: 1,
 		Services: s.servicesOf(rec, c),
 	}
 	if old := s.crashes[rec.id]; old != nil {
@@ -277,6 +275,17 @@ func (s *state) sortedCrashes() (all []problems.Crash) {
 	return all
 }
 
+// stampedCrashes is sortedCrashes with times that have a meaning outside this process.
+func (s *state) stampedCrashes() []problems.Crash {
+	all := s.sortedCrashes()
+	if !s.connectedAt.IsZero() {
+		for i := range all {
+			all[i].Last = s.clock.stamp(all[i].Last)
+		}
+	}
+	return all
+}
+
 // Crashes lists the containers of services that ended although nobody asked them to, and that have
 // not been started by hand, replaced, removed or dismissed since.
 func (r *Registrator) Crashes() []problems.Crash {
@@ -289,7 +298,7 @@ func (r *Registrator) Crashes() []problems.Crash {
 			s.closeCrash(id)
 		}
 	}
-	return slices.DeleteFunc(s.sortedCrashes(), func(crash problems.Crash) bool { return crash.Dismissed })
+	return slices.DeleteFunc(s.stampedCrashes(), func(crash problems.Crash) bool { return crash.Dismissed })
 }
 
 // DismissCrash forgets the crash of a container, by its full ID.

@@ -66,7 +66,7 @@ func (d *dirtySet) add(id string, c change, now time.Time) {
 func (c *change) act(a event) {
 	for i, b := range c.acts {
 		if b.action == a.action && b.attrs["signal"] == a.attrs["signal"] {
-			if a.at > b.at {
+			if a.at.After(b.at) {
 				c.acts[i] = a
 			}
 			return

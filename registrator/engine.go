@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -44,7 +45,8 @@ type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 type engine struct {
 	cli    *client.Client
 	date   atomic.Int64 // Date header of the last answer, unix seconds
-	detail bool         // keep the inspect object for templates
+	clock  *engineClock
+	detail bool // keep the inspect object for templates
 	podman atomic.Bool
 
 	routings  cache[labels.Routing]
@@ -59,10 +61,12 @@ type dateReader struct {
 }
 
 func (d dateReader) RoundTrip(req *http.Request) (*http.Response, error) {
+	sent := time.Now()
 	resp, err := d.next.RoundTrip(req)
 	if err == nil {
 		if t, perr := http.ParseTime(resp.Header.Get("Date")); perr == nil {
 			d.e.date.Store(t.Unix())
+			d.e.clock.observe(t, sent)
 		}
 	}
 	return resp, err
@@ -93,7 +97,7 @@ func newEngine(ep engineEndpoint, dial dialFunc, detail bool) (*engine, error) {
 	case strings.HasPrefix(ep.host, "tcp:"):
 		tr.DialContext = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext
 	}
-	e := &engine{cli: cli, detail: detail, failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
+	e := &engine{cli: cli, clock: new(engineClock), detail: detail, failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
 	hc.Transport = dateReader{tr, e} // replaces the tracing of Docker's library
 	return e, nil
 }
@@ -128,6 +132,8 @@ func (e *engine) negotiate(ctx context.Context) error {
 }
 
 func (e *engine) ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
 	_, err := e.cli.Ping(ctx)
 	return err
 }
@@ -295,7 +301,9 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 		return nil, err
 	}
 	c.readHealthcheck(&in)
-	c.created, _ = time.Parse(time.RFC3339Nano, in.Created)
+	c.stamps.created, _ = time.Parse(time.RFC3339Nano, in.Created)
+	c.stamps.started, _ = time.Parse(time.RFC3339Nano, in.State.StartedAt)
+	c.stamps.finished, _ = time.Parse(time.RFC3339Nano, in.State.FinishedAt)
 	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
 	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
 	if labels.IsImageID(c.Image) && in.Image != "" {
@@ -407,8 +415,6 @@ func toSocket(ip, port, proto string) labels.Socket {
 func toState(s *container.State) containerState {
 	out := containerState{status: s.Status, running: s.Running, paused: s.Paused, restarting: s.Restarting,
 		dead: s.Dead, exitCode: s.ExitCode, pid: s.Pid, oomKilled: s.OOMKilled, startError: s.Error}
-	out.finished, _ = time.Parse(time.RFC3339Nano, s.FinishedAt)
-	out.started, _ = time.Parse(time.RFC3339Nano, s.StartedAt)
 	if s.Health != nil && s.Health.Status != "none" {
 		out.health = s.Health.Status
 		if n := len(s.Health.Log); n > 0 && s.Health.Log[n-1] != nil {
@@ -424,14 +430,13 @@ func (c *inspected) readHealthcheck(in *container.InspectResponse) {
 		return
 	}
 	config := cmp.Or(in.Config.Healthcheck, &container.HealthConfig{})
-	failures := 0
-	for _, probe := range in.State.Health.Log { // it may begin with probes of an earlier run
-		if failures++; probe == nil || probe.ExitCode == 0 || probe.Start.Before(c.state.started) {
-			failures = 0
-		}
+	probes := in.State.Health.Log // it may begin with probes of an earlier run
+	first := len(probes) - min(cmp.Or(max(config.Retries, 0), healthRetries), healthLogSize)
+	passed := func(p *container.HealthcheckResult) bool { return p == nil || p.ExitCode == 0 }
+	if first >= 0 && !slices.ContainsFunc(probes[first:], passed) {
+		c.stamps.failing = probes[first].Start
 	}
 	c.startPeriod, c.probeInterval = config.StartPeriod, cmp.Or(config.Interval, healthInterval)
-	c.probesFail = failures >= min(cmp.Or(config.Retries, healthRetries), healthLogSize)
 }
 
 // watchedActions are the events that the engine is asked for. The exec_* events of health probes would be far too many.
@@ -453,11 +458,17 @@ func (e *engine) events(ctx context.Context, since time.Time, ready func(), put 
 	}
 	msgs, errs := e.cli.Events(ctx, opts)
 	ready()
+	var usualLag time.Duration
 	for {
 		select {
 		case m := <-msgs:
 			ev := toEvent(&m)
-			ev.podman = e.podman.Load()
+			stamp := time.Unix(0, ev.stamp)
+			if lag := time.Since(e.clock.steady(stamp)); (lag - usualLag).Abs() > clockSlack {
+				_ = e.ping(ctx) // its Date tells a late event from a step of the clock
+				usualLag = time.Since(e.clock.steady(stamp))
+			}
+			ev.podman, ev.at = e.podman.Load(), e.clock.steady(stamp)
 			put(ev)
 		case err := <-errs:
 			return err
@@ -466,15 +477,15 @@ func (e *engine) events(ctx context.Context, since time.Time, ready func(), put 
 }
 
 func toEvent(m *events.Message) event {
-	ev := event{kind: string(m.Type), action: string(m.Action), id: m.Actor.ID, attrs: m.Actor.Attributes, at: m.TimeNano}
+	ev := event{kind: string(m.Type), action: string(m.Action), id: m.Actor.ID, attrs: m.Actor.Attributes, stamp: m.TimeNano}
 	if ev.action == "" {
 		ev.action = m.Status // Podman's older dialect has only this one
 	}
 	if ev.id == "" {
 		ev.id = m.ID // likewise
 	}
-	if ev.at == 0 {
-		ev.at = m.Time * int64(time.Second)
+	if ev.stamp == 0 {
+		ev.stamp = m.Time * int64(time.Second)
 	}
 	return ev
 }

@@ -18,7 +18,7 @@ var ignoredActions = map[string]bool{
 func (w *watcher) observe(ev event) {
 	now := time.Now()
 	action, _, _ := strings.Cut(ev.action, ":")
-	w.stats.event(action, now, ev.at)
+	w.stats.event(action, now, ev.stamp)
 	w.notice(ev)
 	switch ev.kind {
 	case "container":
@@ -73,6 +73,9 @@ func (w *watcher) observeContainer(ev event, now time.Time) {
 		// Only some signals stop the container; see stopSignal.
 		m = change{fromEvent: true, fast: true, acts: []event{trim(ev)}}
 	}
+	if w.clock.inFuture(time.Unix(0, ev.stamp)) { // the engine repeats such events at each connection
+		m.acts = nil
+	}
 	w.dirty.add(ev.id, m, now)
 }
 
@@ -110,7 +113,7 @@ const seenSize = 1024 // events are remembered until so many others have come
 
 // isNew reports whether ev was not seen before, and remembers it.
 func (s *seenEvents) isNew(ev *event) bool {
-	k := eventKey{ev.id, ev.action + ev.attrs["signal"], ev.at}
+	k := eventKey{ev.id, ev.action + ev.attrs["signal"], ev.stamp}
 	if s.newer[k] || s.older[k] {
 		return false
 	}

@@ -144,6 +144,7 @@ func (h *harness) explain(name string) berth.ContainerReport {
 // logCount counts lines at warning or above, and keeps their texts.
 type logCount struct {
 	warnings atomic.Int64
+	shown    atomic.Int64 // lines at the default level
 	lines    atomic.Pointer[[]string]
 	messages sync.Map // of all levels, to *atomic.Int64
 }
@@ -161,6 +162,9 @@ func (l *logCount) WithGroup(string) slog.Handler            { return l }
 func (l *logCount) Handle(_ context.Context, r slog.Record) error {
 	n, _ := l.messages.LoadOrStore(r.Message, new(atomic.Int64))
 	n.(*atomic.Int64).Add(1)
+	if r.Level >= slog.LevelInfo {
+		l.shown.Add(1)
+	}
 	if r.Level >= slog.LevelWarn {
 		l.warnings.Add(1)
 	} else if r.Level < slog.LevelInfo || !strings.Contains(r.Message, "trying again") { // an outage begins at level info

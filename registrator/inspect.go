@@ -92,6 +92,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 	if err := eng.addSiblings(ctx, c); err != nil {
 		return result{err: err}
 	}
+	r.locked(func() { r.state.convertTimes(c) })
 	res.c = c
 	c.Tags, c.TagsErr = r.labels.Tags(c.Inspect)
 	if !r.cfg.AllowTagTemplates {
@@ -115,6 +116,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 			res.trouble = "the containers use the networks of one another in a circle"
 			return res
 		}
+		r.locked(func() { r.state.convertTimes(next) })
 		met[next.ID] = true
 		res.owner, res.chain = next, append(res.chain, next.ID)
 		if res.trouble == "" {
@@ -150,7 +152,7 @@ func ownerTrouble(c, owner *inspected) string {
 	switch {
 	case !owner.state.up():
 		return problems.NetworkOwner + owner.Name + " is not running"
-	case c.state.up() && owner.state.started.After(c.state.started):
+	case c.state.up() && !owner.state.finished.IsZero() && owner.state.started.After(c.state.started):
 		return problems.NetworkOwner + owner.Name + " has restarted, this container has not"
 	}
 	return ""

@@ -36,7 +36,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		if first && !ok && ev.action == "kill" {
 			rec.earlyKill = ev
 		}
-		if !first || !ok || ev.at <= p.c.state.started.UnixNano() {
+		if !first || !ok || !ev.at.After(p.c.state.started) {
 			m.inspect = m.inspect || ev.action != "kill"
 			continue
 		}

@@ -21,8 +21,9 @@ type (
 	unseen struct {
 		vitals
 		clues
-		saved []berth.ServiceDefinition
-		ended bool // its process is gone
+		saved   []berth.ServiceDefinition
+		started time.Time
+		ended   bool // its process is gone
 	}
 
 	// running: the container runs, or is paused.

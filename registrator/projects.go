@@ -147,7 +147,7 @@ func (p *projects) learn(c *inspected) (changed bool) {
 	}
 	if c.state.up() {
 		m.running = &problems.ComposeContainer{
-			Name: c.Name, Names: m.Names, Started: c.state.started, DNS: c.dns, Search: c.dnsSearch,
+			Name: c.Name, Names: m.Names, Started: c.stamps.started, DNS: c.dns, Search: c.dnsSearch,
 		}
 	}
 	for _, n := range c.Networks {

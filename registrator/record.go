@@ -80,11 +80,10 @@ func (rec *record) startedAt() time.Time {
 	if l := rec.lifetime(); l != nil {
 		return l.c.state.started
 	}
-	if len(rec.defs) == 0 {
-		return time.Time{}
+	if p, ok := rec.phase.(*unseen); ok {
+		return p.started
 	}
-	saved, _ := time.Parse(time.RFC3339Nano, rec.defs[0].Meta[berth.MetaStarted]) // zero if docker.json lacks it
-	return saved
+	return cmp.Or(rec.last, &inspected{}).state.started
 }
 
 // settle does what time has made due for rec, brings its definitions up to date and sets its timer.

@@ -44,6 +44,7 @@ type shared struct {
 	cfg       Config
 	log       *slog.Logger
 	labels    *labels.Reader
+	clock     engineClock
 	stats     counters
 	addresses addressBook
 	dirty     *dirtySet
@@ -85,6 +86,7 @@ func New(cfg Config) (*Registrator, error) {
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
 	sh.news, sh.newSocket = newTrigger(), newTrigger()
 	sh.addresses.changed = cfg.AddressChanged
+	sh.clock.base = time.Now()
 	sh.loadTopology()
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
 		refresh: newTrigger(), prober: prober, state: newState(sh)}, nil

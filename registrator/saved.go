@@ -168,7 +168,7 @@ func (r *Registrator) writeOwned() error {
 	f := owned{Version: file.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
 	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
 	r.mu.Lock()
-	f.Engine, f.Crashes = r.state.engineID, r.state.sortedCrashes()
+	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()
 	for id, rec := range r.state.records {
 		if rec.worthSaving() {
 			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health, rec.clues()}

@@ -176,6 +176,11 @@ func (s *state) engineConnected(m connected, now time.Time) {
 		s.log.Warn("another docker engine answers, waiting before the services of containers that it does not know are removed",
 			"engine", m.info.id, "before", s.engineID, "wait", engineHold)
 	}
+	if s.connectedAt.IsZero() { // the times from docker.json could not be converted without the engine's clock
+		for _, crash := range s.crashes {
+			crash.Last = s.clock.steady(crash.Last)
+		}
+	}
 	s.eng, s.info, s.lostErr, s.connectedAt = m.eng, m.info, nil, now
 	if m.info.id != "" {
 		s.engineID = m.info.id
@@ -277,7 +282,7 @@ func (s *state) compareList(list []listed, now time.Time) {
 
 // missedRestart reports whether the list shows a later start than the one that is known.
 func (rec *record) missedRestart(startedAfter time.Time) bool {
-	return rec != nil && rec.lifetime() != nil && rec.startedAt().Add(uptimeSlack).Before(startedAfter)
+	return rec != nil && rec.lifetime() != nil && rec.lifetime().c.stamps.started.Add(uptimeSlack).Before(startedAfter)
 }
 
 // countMissed counts changes that no event announced. After several within ten minutes it asks for a new connection.

@@ -85,7 +85,7 @@ func (s *state) resumeStop(rec *record, p *running, now time.Time) {
 		slices.ContainsFunc(rec.defs[0].Checks, stopping) {
 		s.beginStop(rec, p, now, now.Add(p.c.holdAfter(signals["KILL"])))
 	}
-	if ev := rec.earlyKill; ev != nil && ev.at > p.c.state.started.UnixNano() {
+	if ev := rec.earlyKill; ev != nil && ev.at.After(p.c.state.started) {
 		s.stopSignal(rec, p, ev, now)
 	}
 	rec.earlyKill = nil

@@ -68,6 +68,10 @@ func (s *state) restore(f *owned) {
 		if !samePIDs {
 			p.PID = 0
 		}
+		if len(c.Services) > 0 {
+			stamp, _ := time.Parse(time.RFC3339Nano, c.Services[0].Meta[berth.MetaStarted]) // zero if docker.json lacks it
+			p.started = s.clock.started(stamp, p.PID, id)
+		}
 		if p.Probe == nil {
 			guess := s.guessProbe(c.Services, f.Bridges)
 			p.Probe = &guess

@@ -167,7 +167,7 @@ func (e *Engine) Start(id string) {
 	c.Running, c.Restarting, c.Paused, c.Dead, c.ExitCode = true, false, false, false, 0
 	c.StartError = ""
 	at := e.now()
-	if !at.After(c.StartedAt) && e.clock >= 0 {
+	if !at.After(c.StartedAt) && c.StartedAt.Sub(at) < time.Millisecond { // fake time stands still between two starts
 		at = c.StartedAt.Add(1)
 	}
 	c.StartedAt = at

@@ -367,6 +367,9 @@ func listJSON(c *Container, now time.Time) any {
 	if c.Health != "" {
 		status += " (" + c.Health + ")"
 	}
+	if stateText(c) == "exited" {
+		status = fmt.Sprintf("Exited (%d) %s ago", c.ExitCode, uptime(now.Sub(c.FinishedAt)))
+	}
 	return map[string]any{"Id": c.ID, "Names": []string{"/" + c.Name}, "Image": c.Image, "Labels": c.Labels, "State": stateText(c),
 		"Status": status, "Ports": ports, "NetworkSettings": map[string]any{"Networks": nets},
 		"HostConfig": map[string]any{"NetworkMode": c.NetworkMode}}
