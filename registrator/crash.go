@@ -225,7 +225,7 @@ func (s *state) closeReplaced(c *inspected, services []string) {
 		return
 	}
 	for _, crash := range open {
-		s.crashes[crash.ContainerID].NotReplacedBy = append(slices.Clip(crash.NotReplacedBy), c.ID)
+		s.crashes[crash.ContainerID].NotReplacedBy = remember(crash.NotReplacedBy, c.ID)
 	}
 	namesake := slices.IndexFunc(open, func(crash problems.Crash) bool { return crash.Container == c.Name })
 	s.closeCrash(open[max(namesake, 0)].ContainerID)
@@ -234,8 +234,8 @@ func (s *state) closeReplaced(c *inspected, services []string) {
 // reserveName keeps the next container with a removed one's name from replacing another replica.
 func (s *state) reserveName(removed *problems.Crash) {
 	for _, other := range s.crashes {
-		if hasService(other, removed.Services) && !slices.Contains(other.NotReplacedBy, removed.Container) {
-			other.NotReplacedBy = append(slices.Clip(other.NotReplacedBy), removed.Container)
+		if hasService(other, removed.Services) {
+			other.NotReplacedBy = remember(other.NotReplacedBy, removed.Container)
 		}
 	}
 }

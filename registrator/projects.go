@@ -167,7 +167,7 @@ func (p *projects) learn(c *inspected) (changed bool) {
 	if known := p.members[c.ID]; known != nil {
 		old = *known
 	}
-	old.running, m.Names, m.Expects = m.running, sortedSet(m.Names, old.Names), sortedSet(m.Expects, old.Expects)
+	old.running, m.Names, m.Expects = m.running, remember(m.Names, old.Names...), remember(m.Expects, old.Expects...)
 	p.put(c.ID, m)
 	return !reflect.DeepEqual(&old, m)
 }
@@ -195,7 +195,7 @@ func (p *projects) forget(id string) (changed bool) {
 		isNew := func(name string) bool { return !slices.Contains(m.Expects, name) }
 		if m.Project == gone.Project && slices.ContainsFunc(names, isNew) {
 			next := *m
-			next.Expects = sortedSet(m.Expects, names)
+			next.Expects = remember(m.Expects, names...)
 			p.put(other, &next)
 		}
 	}
@@ -251,6 +251,23 @@ func (p *projects) restore(saved map[string]*projectMember) {
 	for id, m := range saved {
 		p.put(id, m)
 	}
+}
+
+const maxRemembered = 256
+
+// remember returns a copy of list with the names that it lacks. A list that gets too long loses its middle: the first
+// names are the declared and long-standing ones, and the last are the likeliest to come back.
+func remember(list []string, names ...string) []string {
+	list = slices.Clone(list)
+	for _, name := range names {
+		if !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+		if len(list) > maxRemembered {
+			list = slices.Delete(list, maxRemembered/2, len(list)-maxRemembered/2)
+		}
+	}
+	return list
 }
 
 // sortedSet returns the names of both lists in lower case, each once, and without the empty one.

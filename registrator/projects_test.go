@@ -161,3 +161,18 @@ func TestProjectNames_EndWhenTheLoopFindsTheContainerGone(t *testing.T) {
 		testutil.Equal(t, len(h.reg.ProjectsWith("db")), 0)
 	})
 }
+
+func TestProjectNames_OfRemovedContainersAreBounded(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		app := composed("blog", "app", "blog_default=172.18.0.2")
+		app.Labels["com.docker.compose.depends_on"] = "queue:service_started:false"
+		h.eng.Run(app)
+		for i := range 300 {
+			id := h.eng.Run(composed("blog", fmt.Sprint("job", i), "blog_default=172.18.0.3"))
+			h.pass(time.Second)
+			h.eng.Remove(id)
+		}
+		h.pass(10 * time.Minute)
+		testutil.Equal(t, h.projectNames("172.18.0.2", "queue job0 job150 job299"), "queue job0 job299")
+	})
+}

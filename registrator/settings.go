@@ -33,7 +33,7 @@ func (s *state) read(rec *record, c, network *inspected) (out labels.Result) {
 		if p := recover(); p != nil {
 			s.stats.update(func(st *Stats) { st.Panics++ })
 			out = labels.Result{Reason: labels.ReasonError, Detail: "reading its settings failed"}
-			s.logOnce(rec, "panic "+c.Started, slog.LevelError, "reading a container's settings failed, it is skipped until it changes", "panic", p)
+			s.logOnce(rec, "panic", slog.LevelError, "reading a container's settings failed, it is skipped until it changes", "panic", p)
 		}
 	}()
 	host := s.host()
