@@ -92,16 +92,3 @@ func dockerNames(in *container.InspectResponse) (aliases, links []string) {
 	fromID := func(name string) bool { return strings.HasPrefix(name, labels.ShortID(in.ID)) }
 	return slices.DeleteFunc(aliases, fromID), links
 }
-
-// listComposed returns the IDs of the containers with Compose's labels, and whether each is running.
-func (e *engine) listComposed(ctx context.Context) (running map[string]bool, err error) {
-	labelled := filters.NewArgs(filters.Arg("label", composePrefix+"project"))
-	list, err := e.cli.ContainerList(ctx, container.ListOptions{All: true, Filters: labelled})
-	running = map[string]bool{}
-	for _, c := range list {
-		if c.Labels[composePrefix+"project"] != "" {
-			running[c.ID] = c.State == "running"
-		}
-	}
-	return running, err
-}

@@ -42,7 +42,7 @@ var errReconnect = errors.New("events were missed or the engine changed, connect
 // watcher follows the engine: events go to the dirty set, everything else to the loop.
 type watcher struct {
 	*shared
-	inbox chan any // connected, disconnected, listResult or stillRunning
+	inbox chan any // connected, disconnected, listResult, allStatuses or stillRunning
 
 	// One connection at a time uses these.
 	sawStopped  bool      // findFailedStarts is done
@@ -60,6 +60,7 @@ type (
 	}
 	disconnected struct{ err error }
 	listResult   struct{ list []listed }
+	allStatuses  map[string]string // by container ID, as `docker ps -a` shows them
 )
 
 // connectLoop connects to the engine again and again until ctx ends.

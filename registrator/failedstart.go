@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -14,6 +15,37 @@ import (
 
 // startPatience is how long after its creation a container is first looked at.
 const startPatience = 2 * time.Second
+
+// startWatch is how long the container of a service is inspected for a failed start after it was created or has stopped.
+const startWatch = 2 * time.Hour
+
+// dormant reports whether the container is inspected only when an event or a list gives a reason.
+func (rec *record) dormant(now time.Time) bool {
+	return !rec.dormantAt.IsZero() && !now.Before(rec.dormantAt) && rec.lastErr == nil && !rec.running()
+}
+
+func (s *state) planDormancy(rec *record, c *inspected, now time.Time) {
+	switch {
+	case c.state.running:
+		rec.dormantAt = time.Time{}
+	case len(s.servicesOf(rec, c)) == 0:
+		rec.dormantAt = now
+	case rec.dormantAt.IsZero():
+		rec.dormantAt = now.Add(startWatch)
+	}
+}
+
+// compareDormant asks for an inspect of the dormant containers that are gone or have another exit code.
+func (s *state) compareDormant(statuses allStatuses, now time.Time) {
+	for id, rec := range s.records {
+		status, exists := statuses[id]
+		var code int
+		_, err := fmt.Sscanf(status, "Exited (%d)", &code)
+		if rec.dormant(now) && (!exists || err == nil && code != rec.last.state.exitCode) {
+			s.enqueue(id)
+		}
+	}
+}
 
 // awaitStart asks for an inspect unless the container's start comes first.
 func (s *state) awaitStart(id string, now time.Time) {
@@ -31,7 +63,7 @@ func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
 		rec.ending.startError = ""
 		return
 	}
-	if c.state.startError == "" && c.state.status == "created" { // it may wait for its dependencies
+	if c.state.startError == "" && c.state.status == "created" && !rec.dormant(now) { // it may wait for its dependencies
 		rec.retryAt = now.Add(min(max(now.Sub(c.created)/2, startPatience), s.cfg.FullInspect))
 	}
 	if c.state.startError == "" || c.state.startError == rec.ending.startError {

@@ -134,3 +134,30 @@ func TestFailedStart_StoredFormatOpens(t *testing.T) {
 		testutil.Equal(t, len(h.reg.Crashes()[0].NotReplacedBy), 1)
 	})
 }
+
+func TestStopped_AreNotInspectedForEver(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		started, failed, tool := h.web("started", "80"), h.web("failed", "81"), h.eng.Run(enginetest.Container{})
+		kept := h.web("kept", "82", func(c *enginetest.Container) { c.Labels["SERVICE_DEREGISTER"] = "never" })
+		created := h.eng.Create(webContainer("created", "83"))
+		h.pass(time.Second)
+		for _, id := range []string{started, failed, tool, kept} {
+			h.eng.Die(id, 0, false)
+		}
+		h.pass(3 * time.Hour)
+		inspects := h.eng.Requests("inspect")
+		h.pass(time.Hour)
+		testutil.Equal(t, h.eng.Requests("inspect"), inspects)
+
+		h.eng.Silence(true)
+		h.eng.Start(started)
+		h.eng.FailStart(failed, "no such volume")
+		for _, id := range []string{tool, kept, created} {
+			h.eng.Vanish(id)
+		}
+		h.pass(6 * time.Minute)
+		h.want("without events", sid("started"))
+		testutil.Equal(t, len(h.reg.Explain("")), 2)
+		testutil.Equal(t, h.crashes(), "failed [failed] could not be started: no such volume x1")
+	})
+}

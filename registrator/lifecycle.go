@@ -194,6 +194,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	if rec.last == nil && !c.state.up() {
 		s.filterRestored(rec, c)
 	}
+	s.planDormancy(rec, c, now)
 	rec.name, rec.last, rec.removed = c.Name, c, false
 	s.readWaking(rec)
 	s.judgeEnd(rec, c, false, now)

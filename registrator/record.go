@@ -35,6 +35,7 @@ type record struct {
 	failures  int    // of inspects, one after the other
 	lastErr   error
 	retryAt   time.Time
+	dormantAt time.Time // see dormant; zero: it runs
 	ports     portWait
 	earlyKill *event // the last signal that came while the container was not known to run
 	ending    ending

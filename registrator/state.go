@@ -165,6 +165,8 @@ func (s *state) handle(m any, now time.Time) {
 		s.eng, s.lostErr = nil, m.err
 	case stillRunning:
 		s.inspectStopping(m)
+	case allStatuses:
+		s.compareDormant(m, now)
 	case listResult:
 		s.compareList(m.list, now)
 	}
@@ -200,7 +202,9 @@ func (s *state) engineConnected(m connected, now time.Time) {
 		if v := rec.vitals(); v != nil {
 			v.refused = false
 		}
-		s.firstInspect(id)
+		if !rec.dormant(now) || rec.last.hasRestartPolicy { // an engine that starts may fail to start it
+			s.firstInspect(id)
+		}
 	}
 	s.checkSynced()
 }
@@ -271,7 +275,7 @@ func (s *state) compareList(list []listed, now time.Time) {
 		}
 	}
 	for id, rec := range s.records {
-		if _, running := s.keys[id]; !running && (full || len(rec.defs) > 0 || rec.running()) {
+		if _, running := s.keys[id]; !running && !rec.dormant(now) && (full || len(rec.defs) > 0 || rec.running()) {
 			if rec.running() {
 				suspect(id)
 			}

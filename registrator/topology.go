@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/docker/docker/api/types/container"
+
 	"berth"
 )
 
@@ -63,7 +65,7 @@ func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineIn
 		case <-ctx.Done():
 			return nil
 		case <-all.C:
-			err = errors.Join(w.listBridges(ctx, eng, info), w.listProjects(ctx, eng))
+			err = errors.Join(w.listBridges(ctx, eng, info), w.listAll(ctx, eng))
 			all.Reset(w.cfg.FullInspect)
 		case <-w.news:
 			if w.networksStale.Swap(false) {
@@ -102,21 +104,24 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 	return nil
 }
 
-// listProjects catches up with containers that were created or removed without an event.
-func (w *watcher) listProjects(ctx context.Context, eng *engine) error {
+// listAll catches up with stopped containers that were created, changed or removed without an event.
+func (w *watcher) listAll(ctx context.Context, eng *engine) error {
 	unlisted := w.projects.all() // before the list, which lacks containers that are newer
 	lctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	list, err := eng.listComposed(lctx)
+	list, err := eng.cli.ContainerList(lctx, container.ListOptions{All: true})
 	if err != nil {
 		return err
 	}
-	for id, running := range list {
-		if unlisted[id] == nil && !running {
-			err = errors.Join(err, w.inspectMember(ctx, eng, id))
+	statuses := allStatuses{}
+	for _, c := range list {
+		statuses[c.ID] = c.Status
+		if c.Labels[composePrefix+"project"] != "" && unlisted[c.ID] == nil && c.State != "running" {
+			err = errors.Join(err, w.inspectMember(ctx, eng, c.ID))
 		}
-		delete(unlisted, id)
+		delete(unlisted, c.ID)
 	}
+	w.send(ctx, statuses)
 	for id := range unlisted {
 		w.noteMember(id, nil)
 	}
