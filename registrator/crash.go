@@ -35,11 +35,10 @@ type ending struct {
 	starting bool // the last result of isStarting
 	unready  int  // runs in a row that have ended while starting
 
-	die      *event // not judged yet
-	kills    []*event
-	oom      time.Time
-	stopped  time.Time
-	services []string // what the container had registered last
+	die     *event // not judged yet
+	kills   []*event
+	oom     time.Time
+	stopped time.Time
 
 	startError string // that judgeStart has seen last
 }
@@ -59,6 +58,7 @@ func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 		}
 	case "stop":
 		e.stopped = ev.at
+		s.endSetbacks(rec)
 	case "kill":
 		e.kills = append(e.kills[max(0, len(e.kills)+1-keptKills):], ev)
 	}
@@ -132,7 +132,7 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	end := runEnd{at: finished, stamp: c.stamps.finished, code: c.state.exitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
 	_, wasUnseen := rec.phase.(*unseen)
-	wasRegistered := (len(rec.defs) > 0 || len(e.services) > 0) && !rec.stopped()
+	wasRegistered := (len(rec.defs) > 0 || len(rec.lastDefs) > 0) && !rec.stopped()
 	switch ev := e.die; {
 	case ev != nil:
 		e.die, end.at, end.stamp = nil, ev.at, time.Unix(0, ev.stamp)
@@ -201,10 +201,10 @@ func (s *state) servicesOf(rec *record, c *inspected) []string {
 	switch {
 	case len(rec.defs) > 0:
 		return serviceNames(rec.defs)
-	case len(rec.ending.services) == 0 && !rec.running(): // it ended before it was registered
+	case len(rec.lastDefs) == 0 && !rec.running(): // it ended before it was registered
 		return s.read(rec, c, c).Named
 	}
-	return rec.ending.services
+	return serviceNames(rec.lastDefs)
 }
 
 func serviceNames(defs []berth.ServiceDefinition) (names []string) {

@@ -150,6 +150,7 @@ func (s *state) gone(rec *record, now time.Time) {
 		rec.retryAt = s.holdUntil
 		return
 	}
+	s.endSetbacks(rec)
 	rec.retryAt, rec.removed, rec.waking = time.Time{}, true, nil
 	s.noteMember(rec.id, nil) // a slow inspect may have brought it back after followTopology saw the removal
 	s.judgeEnd(rec, rec.last, true, now)
@@ -245,7 +246,11 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		s.log.Info("container did not stop, back in service", "container", labels.ShortID(rec.id), "name", rec.name)
 	}
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
+	before := rec.health.Status
 	rec.updateHealth(c, now)
+	if before == healthy && rec.health.Status == unhealthy {
+		s.noteSetback(rec, now)
+	}
 	s.rebuild(rec, p)
 	rec.ending.starting = s.isStarting(rec, &p.settings)
 	if !isRunning {
@@ -357,7 +362,8 @@ func (s *state) drainTime(l *lifetime) time.Duration {
 
 // down removes what is registered of the container, which still exists.
 func (s *state) down(rec *record) {
-	if l := rec.lifetime(); l != nil && !slices.ContainsFunc(l.settings.Instances, func(in labels.Instance) bool { return in.Literal }) {
+	literal := func(in labels.Instance) bool { return in.Literal }
+	if l := rec.lifetime(); l != nil && !rec.unstable() && !slices.ContainsFunc(l.settings.Instances, literal) {
 		rec.held = nil // or docker.json would keep every stopped container
 	}
 	rec.enter(down{})

@@ -2,6 +2,8 @@ package registrator
 
 import (
 	"cmp"
+	"context"
+	"log/slog"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -20,16 +22,19 @@ type record struct {
 	removed  bool       // the engine no longer has the container
 	health   health
 	defs     []berth.ServiceDefinition
-	taken    map[string]string // service IDs that another container has, with its name
-	chain    []string          // IDs of the owners of its network
+	lastDefs []berth.ServiceDefinition // the last defs that were not empty
+	taken    map[string]string         // service IDs that another container has, with its name
+	chain    []string                  // IDs of the owners of its network
 
 	held []netip.Addr // its part of state.held, for docker.json; only a label's address counts after a reboot
 
 	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
 	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped
 
-	starts  []time.Time // within flapWindow
-	delayed time.Time   // too many starts: registered only after this
+	starts   []time.Time // within flapWindow
+	delayed  time.Time   // too many starts: registered only after this
+	setbacks int         // restarts that nobody asked for, and turns from healthy to unhealthy
+	stableAt time.Time   // then they are forgotten
 
 	validFrom uint64 // inspects that were sent before this one are out of date
 	failures  int    // of inspects, one after the other
@@ -123,10 +128,14 @@ func (s *state) settle(rec *record, now time.Time) {
 	if due(rec.delayed) {
 		rec.delayed = time.Time{}
 	}
+	if due(rec.stableAt) {
+		s.endSetbacks(rec)
+	}
 	if !onHold {
 		s.setDefs(rec, s.define(rec, now))
 	}
-	if t := earliest(earliest(rec.retryAt, rec.delayed), earliest(rec.phase.deadline(), rec.nextGate(now))); t.IsZero() {
+	own := earliest(rec.retryAt, earliest(rec.delayed, rec.stableAt))
+	if t := earliest(own, earliest(rec.phase.deadline(), rec.nextGate(now))); t.IsZero() {
 		delete(s.timers, rec.id)
 	} else {
 		s.timers[rec.id] = t
@@ -144,11 +153,11 @@ func (s *state) setDefs(rec *record, defs []berth.ServiceDefinition) {
 	for i := range defs {
 		d := &defs[i]
 		if !slices.ContainsFunc(rec.defs, func(o berth.ServiceDefinition) bool { return o.ID == d.ID }) {
-			s.log.Info("registering", "container", labels.ShortID(rec.id), "name", rec.name, "service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
+			s.logChange(rec, "registering", "service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
 		}
 	}
 	if len(defs) > 0 {
-		rec.ending.services = serviceNames(defs)
+		rec.lastDefs = defs
 	}
 	rec.defs = defs
 	s.changed = true
@@ -156,12 +165,23 @@ func (s *state) setDefs(rec *record, defs []berth.ServiceDefinition) {
 
 func (s *state) logRemoved(rec *record) {
 	for _, d := range rec.defs {
-		s.log.Info("deregistering", "container", labels.ShortID(rec.id), "name", rec.name, "service", d.Name, "id", d.ID)
+		s.logChange(rec, "deregistering", "service", d.Name, "id", d.ID)
 	}
+}
+
+func (s *state) logChange(rec *record, msg string, args ...any) {
+	level := slog.LevelInfo
+	if rec.unstable() {
+		level = slog.LevelDebug
+	}
+	s.log.Log(context.Background(), level, msg, append([]any{"container", labels.ShortID(rec.id), "name", rec.name}, args...)...)
 }
 
 // define returns what is to be registered for rec now.
 func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
+	if s.damped(rec) {
+		return critical(rec.defs, "restarting too often")
+	}
 	switch p := rec.phase.(type) {
 	case *unseen:
 		if p.critical() == "" {
@@ -170,9 +190,6 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 	case down:
 		return s.withWaking(rec, nil, now)
 	case *running:
-		if !rec.delayed.IsZero() {
-			return critical(rec.defs, "restarting too often")
-		}
 		out := make([]berth.ServiceDefinition, 0, len(p.settings.Instances))
 		for i := range p.settings.Instances {
 			in := s.withoutLost(rec, p.settings.Instances[i])

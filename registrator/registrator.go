@@ -34,6 +34,7 @@ type Registrator struct {
 
 	restored   sync.Once
 	restoreErr error
+	written    []byte // the essence of docker.json; belongs to saveLoop
 
 	mu    sync.Mutex // guards state; the loop holds it while it works, never while it waits
 	state state

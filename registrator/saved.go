@@ -1,8 +1,12 @@
 package registrator
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"syscall"
@@ -39,6 +43,7 @@ type ownedContainer struct {
 	Services []berth.ServiceDefinition
 	Health   health `json:",omitzero"` // 0.2.0 ignores it
 	clues           // 0.4.0 ignores them
+	unstable bool   // see writeOwned
 }
 
 // lockDir keeps other agents from using dir.
@@ -92,7 +97,7 @@ func (r *Registrator) loadOwned() error {
 	s.loaded, s.changed = true, true
 	for id, c := range beforeBoot { // one that a power cut has ended for good is a crash
 		rec := s.record(id)
-		rec.name, rec.ending.services = c.Name, serviceNames(c.Services)
+		rec.name, rec.lastDefs = c.Name, c.Services
 		rec.gates, rec.held = c.gates(), c.Held
 		rec.phase = &unseen{clues: clues{Proofs: c.Proofs, Stopped: c.Stopped, Held: c.Held}}
 	}
@@ -136,13 +141,13 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 	if r.cfg.DataDir == "" {
 		return nil
 	}
-	behind, failed := false, false
+	changed, failed := false, false
 	write := func() {
-		err := r.writeOwned()
+		err := r.writeOwned(ctx.Err() == nil)
 		if err != nil && !failed {
 			r.log.Warn("writing docker.json failed, trying again", "err", err)
 		}
-		behind, failed = false, err != nil
+		failed = err != nil
 		if failed {
 			r.save.fire()
 		}
@@ -151,29 +156,68 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-r.save:
-			behind = true
+			changed = true
 			if backoff.Sleep(ctx, saveEvery) == nil {
 				write()
 			}
 		}
 	}
-	if behind || len(r.save) > 0 {
+	if changed || len(r.save) > 0 {
 		write()
 	}
 	return nil
 }
 
-func (r *Registrator) writeOwned() error {
+// writeOwned saves docker.json. While the agent goes on, unstable containers are saved as failed. That is safe to restore
+// through all their ups and downs, which therefore need no write.
+func (r *Registrator) writeOwned(goesOn bool) error {
 	file := datadir.Docker.In(r.cfg.DataDir)
 	f := owned{Version: file.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
 	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
 	r.mu.Lock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()
 	for id, rec := range r.state.records {
-		if rec.worthSaving() {
-			f.Containers[id] = ownedContainer{rec.name, rec.defs, rec.health, rec.clues()}
+		c := ownedContainer{Name: rec.name, Services: rec.defs, Health: rec.health, clues: rec.clues()}
+		if goesOn && rec.unstable() && !slices.ContainsFunc(rec.defs, atLostAddress) {
+			// Instances that are not registered just now stay too, since they may return and be drained.
+			c.Services, c.unstable = critical(rec.lastDefs, "failed repeatedly before the agent's restart"), true
+			if c.Health.Status != "" {
+				c.Health = health{Started: c.Health.Started, Status: unhealthy}
+			}
+		}
+		if c.unstable || rec.worthSaving() {
+			f.Containers[id] = c
 		}
 	}
 	r.mu.Unlock()
-	return file.SaveJSON(f)
+	essence, err := json.Marshal(f.essence())
+	if err != nil || goesOn && bytes.Equal(essence, r.written) {
+		return err
+	}
+	r.written = nil // a write that fails may still replace the file
+	if err = file.SaveJSON(f); err == nil {
+		r.written = essence
+	}
+	return err
+}
+
+// essence returns f without what differs between the runs of an unstable container.
+func (f owned) essence() owned {
+	f.Containers, f.Crashes = maps.Clone(f.Containers), slices.Clone(f.Crashes)
+	slices.SortFunc(f.Crashes, func(a, b problems.Crash) int { return cmp.Compare(a.ContainerID, b.ContainerID) })
+	for i := range f.Crashes {
+		if c := &f.Crashes[i]; f.Containers[c.ContainerID].unstable {
+			c.Last, c.Count, c.ExitCode, c.OOM, c.Running = time.Time{}, 0, 0, false, false
+		}
+	}
+	for id, c := range f.Containers {
+		if c.unstable {
+			lasting := ownedContainer{Name: c.Name, clues: clues{Proofs: c.Proofs, Held: c.Held}}
+			for _, d := range c.Services {
+				lasting.Services = append(lasting.Services, berth.ServiceDefinition{ID: d.ID})
+			}
+			f.Containers[id] = lasting
+		}
+	}
+	return f
 }
