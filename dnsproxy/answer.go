@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostclock"
 	"berth/internal/lookups"
 
 	"github.com/miekg/dns"
@@ -53,7 +54,7 @@ type source struct {
 	own     bool     // version is of one service or node
 	empty   bool     // no instance of the service is healthy
 	brief   bool     // it also depends on a failover datacenter, so it expires after briefAge
-	born    int64    // unix nanoseconds
+	born    int64    // hostclock.Steady
 	key     string   // name and type, if the answer is kept
 	size    int64    // in bytes, if the answer is kept
 
@@ -83,7 +84,7 @@ func (a *answer) fresh(set *settings, now time.Time) bool {
 	if a.brief {
 		limit = briefAge
 	}
-	return a.set == set && (a.version == nil || a.version.Load() == a.seen) && now.UnixNano()-a.born < int64(limit)
+	return a.set == set && (a.version == nil || a.version.Load() == a.seen) && hostclock.Steady(now)-a.born < int64(limit)
 }
 
 // write makes the reply to q in out, which must be empty with room for q.Limit bytes. Records that do not fit are dropped

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"berth/internal/host/hostclock"
 )
 
 // connTable limits TCP connections: in total and per address, with some reserved for this host. When the table is full, the
@@ -36,7 +38,7 @@ func (t *connTable) add(c *tcpConn) bool {
 	if len(t.conns) >= total && !t.evict(func(o *tcpConn) bool { return ip.IsLoopback() || !o.src.Addr().IsLoopback() }) {
 		return false
 	}
-	c.idle = time.Now().UnixNano()
+	c.idle = hostclock.Steady(time.Now())
 	t.conns[c] = struct{}{}
 	t.each[ip]++
 	return true
@@ -88,7 +90,7 @@ func (t *connTable) answered(c *tcpConn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c.pending--; c.pending == 0 {
-		c.idle = time.Now().UnixNano()
+		c.idle = hostclock.Steady(time.Now())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/dnsproxy/wire"
 	"berth/internal/backoff"
+	"berth/internal/host/hostclock"
 
 	"github.com/miekg/dns"
 
@@ -36,8 +37,8 @@ type remoteKey struct {
 // remoteRows are the rows of another datacenter; they never change.
 type remoteRows struct {
 	rows
-	unknown bool // there is no such datacenter
-	at      time.Time
+	unknown bool  // there is no such datacenter
+	at      int64 // hostclock.Steady
 }
 
 // remoteName is what is known about a name in another datacenter.
@@ -104,7 +105,7 @@ func (n *remoteName) lastUse() time.Time {
 func (n *remoteName) current(now time.Time) *remoteRows {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.rows == nil || !n.failed && (!n.rows.found() || now.Sub(n.rows.at) > remoteFresh) {
+	if n.rows == nil || !n.failed && (!n.rows.found() || hostclock.Steady(now)-n.rows.at > int64(remoteFresh)) {
 		return nil
 	}
 	n.used = now
@@ -163,7 +164,7 @@ func (r *remotes) refresh(ctx context.Context, k remoteKey, n *remoteName) error
 	if errors.Is(err, berth.ErrNoPath) {
 		got, err = &remoteRows{unknown: true}, nil
 	}
-	got.at = time.Now()
+	got.at = hostclock.Steady(time.Now())
 	n.mu.Lock()
 	n.failed = err != nil
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/choice"
+	"berth/internal/host/hostclock"
 	"berth/internal/signal"
 )
 
@@ -132,7 +133,7 @@ type standby struct {
 	reachable bool
 	refused   bool      // the datacenter does not know the token
 	unusable  time.Time // since when no request has found a healthy instance; zero: the last one has
-	used      time.Time // by a query
+	used      int64     // hostclock.Steady of the last query
 	awaited   *refresh  // nil: none
 }
 
@@ -164,11 +165,11 @@ func (s *standby) last() choice.Standby {
 func (s *standby) use(now time.Time) *refresh {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.used) >= remoteInUse {
+	if hostclock.Steady(now)-s.used >= int64(remoteInUse) {
 		s.awaited = &refresh{make(chan struct{}), now.Add(standbyDelay)}
 		signal.Wake(s.needed)
 	}
-	s.used = now
+	s.used = hostclock.Steady(now)
 	if s.awaited != nil && now.Before(s.awaited.until) {
 		return s.awaited
 	}
@@ -218,5 +219,5 @@ func (s *standby) store(entries []*berth.HealthEntry, healthy bool, err error) (
 		close(s.awaited.done)
 		s.awaited = nil
 	}
-	return time.Since(s.used) < remoteInUse
+	return hostclock.Steady(time.Now())-s.used < int64(remoteInUse)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostclock"
 
 	"github.com/miekg/dns"
 )
@@ -71,7 +72,7 @@ func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
 	if a.empty && a.set.zone.EmptyService == EmptyLastKnown {
 		a.useLastKnown(t.find(q))
 	}
-	a.born = now.UnixNano()
+	a.born = hostclock.Steady(now)
 	t.put(q, a)
 }
 

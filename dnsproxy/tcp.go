@@ -42,7 +42,7 @@ type tcpConn struct {
 	write  sync.Mutex // one write at a time
 	later  sync.WaitGroup
 
-	idle    int64 // unix nanoseconds since when it is idle; 0: busy; guarded by the connTable
+	idle    int64 // hostclock.Steady since when it is idle; 0: busy; guarded by the connTable
 	pending int   // questions without an answer; guarded by the connTable
 }
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
 
+	"berth/internal/logs"
 	"berth/store/internal/roster"
 	"berth/store/reach"
 )
@@ -47,7 +47,7 @@ type limiter struct {
 	limits              Limits
 	forward             *rate.Limiter
 	read, write         *rate.Limiter
-	lastRead, lastWrite atomic.Int64 // when a refusal was last logged, Unix ns
+	lastRead, lastWrite logs.Every // when a refusal was last logged
 }
 
 func newLimiter(l Limits) *limiter {
@@ -68,7 +68,7 @@ func (s *server) admit(w http.ResponseWriter, r *http.Request) bool {
 	if b == nil || b.Allow() {
 		return true
 	}
-	if at := last.Load(); time.Since(time.Unix(0, at)) > time.Second && last.CompareAndSwap(at, time.Now().UnixNano()) {
+	if last.Allow(time.Now(), time.Second) {
 		s.log.Warn("requests are over their limit", "kind", kind, "rate", float64(b.Limit()), "mode", g.limits.Mode, "path", r.URL.Path)
 	}
 	if g.limits.Mode != LimitsEnforcing {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostclock"
 
 	"github.com/miekg/dns"
 )
@@ -15,7 +16,6 @@ const cacheShards = 64
 // cache keeps forwarded answers in wire form, bounded by count and bytes.
 type cache struct {
 	cfg    atomic.Pointer[CacheConfig]
-	start  time.Time
 	ahead  atomic.Int64 // added to the clock, by tests
 	shards [cacheShards]cacheShard
 
@@ -32,7 +32,7 @@ type cacheShard struct {
 }
 
 func newCache(cfg CacheConfig) *cache {
-	c := &cache{start: time.Now()}
+	c := &cache{}
 	c.cfg.Store(&cfg)
 	for i := range c.shards {
 		c.shards[i].m = map[uint64]*entry{}
@@ -40,8 +40,8 @@ func newCache(cfg CacheConfig) *cache {
 	return c
 }
 
-// clock is now on the cache's monotonic clock.
-func (c *cache) clock(now time.Time) int64 { return int64(now.Sub(c.start)) + c.ahead.Load() }
+// clock is now on the cache's monotonic clock, which counts a suspend as the records' TTLs do.
+func (c *cache) clock(now time.Time) int64 { return hostclock.Steady(now) + c.ahead.Load() }
 
 // slot is the hash of q and of the flags that need answers of their own.
 func slot(q *wire.Query) uint64 {
@@ -159,7 +159,7 @@ func (c *cache) putFailure(q *wire.Query, ede uint16, now time.Time) {
 	life := uint32(failureTTL)
 	if old := c.find(q); old != nil {
 		if old.rcode != dns.RcodeServerFailure {
-			old.failed.Store(max(c.clock(now), 1))
+			old.failed.Store(c.clock(now))
 			return
 		}
 		life = min(2*old.life, failureLimit)

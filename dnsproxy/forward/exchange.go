@@ -8,6 +8,7 @@ import (
 
 	"berth/dnsproxy/internal/records"
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostclock"
 
 	"github.com/miekg/dns"
 
@@ -59,7 +60,7 @@ func (t *try) fallBack(ctx context.Context, failure error) (e *entry) {
 	case errors.Is(failure, errNoEDNS): // clients with EDNS do the same
 		again = t.f.newTry(t.u, t.q, plainForm(t.q))
 		if e = overUDP(); e != nil {
-			t.u.noEDNS.Store(t.began.Add(plainFor).UnixNano())
+			t.u.noEDNS.Store(hostclock.Steady(t.began.Add(plainFor)))
 		}
 	case failure == nil || errors.Is(failure, errNoTCP):
 		if again.form.size > t.form.size {
@@ -85,8 +86,8 @@ func (t *try) settle(ctx context.Context) (*entry, error) {
 	packet := t.packet
 	if t.plain != nil && out.response != nil && !out.response.EDNS {
 		packet = t.plain
-		if now := time.Now(); now.UnixNano()-t.u.sawEDNS.Load() > int64(ednsTrusted) {
-			t.u.noEDNS.Store(now.Add(plainFor).UnixNano())
+		if now := time.Now(); hostclock.Steady(now)-t.u.sawEDNS.Load() > int64(ednsTrusted) {
+			t.u.noEDNS.Store(hostclock.Steady(now.Add(plainFor)))
 		}
 	}
 	if !out.whole() {
@@ -115,7 +116,7 @@ func (t *try) entry(r *records.Response) (e *entry, err error) {
 		return nil, fmt.Errorf("%w: rcode %d", errRcode, r.Rcode)
 	}
 	if r.EDNS {
-		t.u.sawEDNS.Store(t.began.UnixNano())
+		t.u.sawEDNS.Store(hostclock.Steady(t.began))
 	}
 	if e = newEntry(t.q, r, t.f.cacheConfig(t.q)); e == nil {
 		return nil, errNoTCP

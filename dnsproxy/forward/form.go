@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostclock"
 
 	"github.com/miekg/dns"
 )
@@ -30,7 +31,7 @@ type form struct {
 // AD whatever this client did (RFC 6840, 5.7). DO needs EDNS, so it is always tried: one stray FORMERR
 // must not strip signatures for an hour.
 func (u *upstream) usualForm(q *wire.Query, now time.Time) form {
-	if !q.DO && u.noEDNS.Load() > now.UnixNano() {
+	if !q.DO && u.noEDNS.Load() > hostclock.Steady(now) {
 		return plainForm(q)
 	}
 	return form{size: wire.MaxUDP, ad: q.DO || u.trusted()}

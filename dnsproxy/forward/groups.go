@@ -3,6 +3,8 @@ package forward
 import (
 	"slices"
 	"time"
+
+	"berth/internal/host/hostclock"
 )
 
 // routes are the upstreams of a configuration; they are replaced as a whole.
@@ -44,7 +46,7 @@ func newRoutes(cfg Config, old *routes) *routes {
 // newGroup makes a group of the servers that parse, and adds them to known.
 func newGroup(id int, policy string, servers []string, known map[Endpoint]*upstream) *group {
 	g := &group{id: id, policy: policy}
-	g.explored.Store(time.Now().UnixNano())
+	g.explored.Store(hostclock.Steady(time.Now()))
 	for _, text := range servers {
 		addr, err := ParseEndpoint(text)
 		if err != nil {

@@ -1,6 +1,10 @@
 package forward
 
-import "time"
+import (
+	"time"
+
+	"berth/internal/host/hostclock"
+)
 
 // Stats are the counts of a forwarder since its start, and the size of its cache now.
 type Stats struct {
@@ -51,7 +55,7 @@ func (f *Forwarder) Stats() Stats {
 				Address: u.addr.String(), Domain: domain, RTT: time.Duration(u.srtt.Load()),
 				Sent: u.sent.Load(), Answered: u.answered.Load(), Failed: u.failed.Load(), Suspected: u.spoofs.Load(),
 				Failures: int(u.fails.Load()), InFlight: int(u.inFlight.Load()),
-				Down: u.down(now), Looping: u.loop.Load(), NoEDNS: u.noEDNS.Load() > now.UnixNano(),
+				Down: u.down(now), Looping: u.loop.Load(), NoEDNS: u.noEDNS.Load() > hostclock.Steady(now),
 			})
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/wire"
+	"berth/internal/host/hostclock"
 )
 
 // deadAfter is how long a silence must last to be more than a hiccup.
@@ -19,14 +20,14 @@ type upstream struct {
 
 	srtt     atomic.Int64 // smoothed round trip, nanoseconds; 0: unknown
 	fails    atomic.Int32 // consecutive
-	downTill atomic.Int64 // unix nanoseconds; asked last until then
-	noEDNS   atomic.Int64 // unix nanoseconds until which it is asked without EDNS
-	sawEDNS  atomic.Int64 // unix nanoseconds of the last query whose answer had EDNS
+	downTill atomic.Int64 // hostclock.Steady; asked last until then
+	noEDNS   atomic.Int64 // hostclock.Steady until which it is asked without EDNS
+	sawEDNS  atomic.Int64 // hostclock.Steady of the last query whose answer had EDNS
 	loop     atomic.Bool  // sends our own questions back; not asked
 	inFlight atomic.Int32
 
-	heard       atomic.Int64               // unix nanoseconds of its last response of any kind
-	silentSince atomic.Int64               // unix nanoseconds; 0: it responds
+	heard       atomic.Int64               // hostclock.Steady of its last response of any kind
+	silentSince atomic.Int64               // hostclock.Steady; 0: it responds
 	missed      atomic.Pointer[wire.Query] // the last query without a response
 
 	sent, answered, failed, spoofs atomic.Uint64
@@ -45,7 +46,7 @@ func (t *try) finished(err error, now time.Time) {
 		n := u.fails.Add(1)
 		if n >= 2 {
 			pause := min(500*time.Millisecond<<min(n-2, 6), 30*time.Second)
-			u.downTill.Store(now.Add(pause).UnixNano())
+			u.downTill.Store(hostclock.Steady(now.Add(pause)))
 		}
 		return
 	}
@@ -65,16 +66,16 @@ func (u *upstream) trusted() bool { return u.addr.Addr().IsLoopback() }
 
 // responded ends the upstream's silence.
 func (u *upstream) responded(now time.Time) {
-	u.heard.Store(now.UnixNano())
+	u.heard.Store(hostclock.Steady(now))
 	u.silentSince.Store(0)
 }
 
 // unanswered records that q, sent at that time, got no response. If other queries have had one since, the
 // name is slow and not the upstream.
 func (u *upstream) unanswered(q *wire.Query, sent time.Time) {
-	if u.heard.Load() < sent.UnixNano() {
+	if u.heard.Load() < hostclock.Steady(sent) {
 		u.missed.Store(q)
-		u.silentSince.CompareAndSwap(0, sent.UnixNano())
+		u.silentSince.CompareAndSwap(0, hostclock.Steady(sent))
 	}
 }
 
@@ -83,7 +84,7 @@ func (u *upstream) silent() bool { return u.silentSince.Load() != 0 }
 // dead reports whether the upstream has been silent for long, although it is probed.
 func (u *upstream) dead(now time.Time) bool {
 	since := u.silentSince.Load()
-	return since != 0 && now.UnixNano()-since >= int64(deadAfter)
+	return since != 0 && hostclock.Steady(now)-since >= int64(deadAfter)
 }
 
 // recovered forgets failures: the upstream has answered.
@@ -100,7 +101,7 @@ func (u *upstream) slower(rtt time.Duration) {
 }
 
 // down tells whether the upstream failed lately and is asked last.
-func (u *upstream) down(now time.Time) bool { return u.downTill.Load() > now.UnixNano() }
+func (u *upstream) down(now time.Time) bool { return u.downTill.Load() > hostclock.Steady(now) }
 
 // patience is how long to wait for the upstream before another one is asked too.
 func (u *upstream) patience() time.Duration {
@@ -169,7 +170,7 @@ func (g *group) order(now time.Time) []*upstream {
 	case PolicyFastest:
 		slices.SortStableFunc(list, func(a, b *upstream) int { return int(a.srtt.Load()/1e5 - b.srtt.Load()/1e5) })
 		last := g.explored.Load()
-		if turn%50 == 0 || now.UnixNano()-last > int64(20*time.Second) && g.explored.CompareAndSwap(last, now.UnixNano()) {
+		if turn%50 == 0 || hostclock.Steady(now)-last > int64(20*time.Second) && g.explored.CompareAndSwap(last, hostclock.Steady(now)) {
 			n := 1 + int(turn/50%uint64(len(list)-1))
 			list[0], list[n] = list[n], list[0]
 		}

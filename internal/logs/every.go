@@ -3,6 +3,8 @@ package logs
 import (
 	"sync/atomic"
 	"time"
+
+	"berth/internal/host/hostclock"
 )
 
 // Every limits how often a message is written.
@@ -10,6 +12,6 @@ type Every struct{ last atomic.Int64 }
 
 // Allow is true at most once per interval.
 func (e *Every) Allow(now time.Time, interval time.Duration) bool {
-	last := e.last.Load()
-	return now.UnixNano()-last >= int64(interval) && e.last.CompareAndSwap(last, now.UnixNano())
+	last, at := e.last.Load(), hostclock.Steady(now)
+	return at-last >= int64(interval) && e.last.CompareAndSwap(last, at)
 }

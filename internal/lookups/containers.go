@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"berth/internal/host/hostclock"
 )
 
 // Container is the owner of an address. The zero value is none.
@@ -32,7 +34,7 @@ func (t *Table) SetOwner(addr netip.Addr, c Container, now time.Time) {
 		return
 	}
 	t.refused.Store(0)
-	started := c.Started.UnixNano()
+	started := hostclock.Steady(now) - int64(now.Sub(c.Started)) // the engine has only a date
 	if old.ID == "" {
 		started -= int64(startSlack)
 	}
@@ -42,11 +44,11 @@ func (t *Table) SetOwner(addr netip.Addr, c Container, now time.Time) {
 		after.container = c.Name
 		switch {
 		case old.ID == c.ID, c.ID != "" && r.first >= started:
-			t.insert(after, now.UnixNano())
+			t.insert(after, hostclock.Steady(now))
 		case c.ID != "" && r.last.Load() >= started: // both have asked, and only the last query is surely the new one's
 			after.first, after.attempts = r.last.Load(), attempts{}
 			after.count.Store(1)
-			t.insert(after, now.UnixNano())
+			t.insert(after, hostclock.Steady(now))
 			before.count.Store(max(r.count.Load()-1, 1))
 			before.last.Store(started)
 			t.close(before, now)
@@ -66,7 +68,7 @@ func (t *Table) close(r *row, now time.Time) {
 			break
 		}
 	}
-	t.insert(r, now.UnixNano())
+	t.insert(r, hostclock.Steady(now))
 }
 
 // rowKey is the same for a container's rows of a name, whichever addresses it has had.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"berth/internal/host/hostclock"
 )
 
 // Host is what the API has about one agent.
@@ -118,7 +120,7 @@ func (t *Table) copyRows(now int64, match func(*row) bool) (list []entry) {
 // queryID matches the ID of a prepared query, which allows anyone who knows it to execute the query.
 var queryID = regexp.MustCompile(`([0-9a-f]{4})[0-9a-f]{4}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
-func (e entry) lookup(service string) Lookup {
+func (e entry) lookup(service string, now time.Time) Lookup {
 	var labels []string
 	for rest := e.name; rest[0] != 0; rest = rest[1+rest[0]:] {
 		labels = append(labels, firstLabel(rest))
@@ -131,8 +133,13 @@ func (e entry) lookup(service string) Lookup {
 		Service: service, Datacenter: e.Datacenter, Name: name,
 		Container: e.container, Stopped: e.stopped, Address: e.addr.String(), Suggestion: e.suggestion,
 		Result: resultNames[e.result()], Count: e.count.Load(),
-		Last: time.Unix(0, e.last.Load()).UTC().Truncate(time.Second),
+		Last: date(e.last.Load(), now),
 	}
+}
+
+// date shows a time of the table on the wall clock as that is set now.
+func date(at int64, now time.Time) time.Time {
+	return now.Add(time.Duration(at - hostclock.Steady(now))).UTC().Truncate(time.Second)
 }
 
 // Compare orders lookups by service, client and name.
@@ -147,17 +154,17 @@ func (t *Table) Report(node, service string, catalog Catalog, now time.Time) Hos
 	}
 	h := Without(node, StatusOK)
 	wanted := func(name string) bool { return service == "" || canonical(name) == canonical(service) }
-	for _, e := range t.entries(catalog, now.UnixNano(), func(*row) bool { return true }) {
+	for _, e := range t.entries(catalog, hostclock.Steady(now), func(*row) bool { return true }) {
 		for _, name := range e.Services {
 			if wanted(name) || wanted(e.suggestion) {
-				h.Lookups = append(h.Lookups, e.lookup(name))
+				h.Lookups = append(h.Lookups, e.lookup(name, now))
 			}
 		}
 	}
 	slices.SortFunc(h.Lookups, Compare)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if h.Since, h.Dropped = t.since.UTC().Truncate(time.Second), t.dropped.Load(); h.Dropped {
+	if h.Since, h.Dropped = date(t.since, now), t.dropped.Load(); h.Dropped {
 		h.Warning = "rows were dropped at a limit of the table, so clients or names may be missing"
 	}
 	return h
@@ -165,9 +172,9 @@ func (t *Table) Report(node, service string, catalog Catalog, now time.Time) Hos
 
 // Misspelt returns the lookups of containers that keep asking for an unknown name that is close to a service's.
 func (t *Table) Misspelt(catalog Catalog, now time.Time) (list []Lookup) {
-	for _, e := range t.entries(catalog, now.UnixNano(), func(r *row) bool { return !r.Exists && r.container != "" }) {
-		if e.suggestion != "" && e.attempts.ongoing(now.UnixNano()) {
-			list = append(list, e.lookup(e.Services[0]))
+	for _, e := range t.entries(catalog, hostclock.Steady(now), func(r *row) bool { return !r.Exists && r.container != "" }) {
+		if e.suggestion != "" && e.attempts.ongoing(hostclock.Steady(now)) {
+			list = append(list, e.lookup(e.Services[0], now))
 		}
 	}
 	slices.SortFunc(list, Compare)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"berth/internal/host/hostclock"
 )
 
 // Result is the outcome of a query.
@@ -56,7 +58,7 @@ func (s Subject) Mark(result Result) Mark {
 
 var seed = maphash.MakeSeed()
 
-// row counts the queries of one client for one name. Times are in Unix nanoseconds.
+// row counts the queries of one client for one name. Times are from hostclock.Steady.
 type row struct {
 	addr  netip.Addr
 	name  string // in wire format
@@ -89,7 +91,7 @@ type Table struct {
 	names   map[uint64]int // number of rows by row.group
 	owners  map[netip.Addr]Container
 	changed map[uint64]int64 // when a service last changed, by the hash of its name
-	since   time.Time
+	since   int64
 }
 
 // On reports whether queries are recorded.
@@ -106,7 +108,7 @@ func (t *Table) Switch(on bool, now time.Time) {
 		t.buckets[i].Store(nil)
 	}
 	clear(t.pools[:])
-	t.names, t.since = map[uint64]int{}, now
+	t.names, t.since = map[uint64]int{}, hostclock.Steady(now)
 	t.refused.Store(0)
 	t.dropped.Store(false)
 }
@@ -131,7 +133,7 @@ func (t *Table) find(addr netip.Addr, name []byte) *row {
 
 // Note counts a query for a name in wire format. It calls subject only if the row is new, or its service has changed.
 func (t *Table) Note(client netip.Addr, name []byte, m Mark, at time.Time, subject func() Subject) {
-	now, r := at.UnixNano(), t.find(client, name)
+	now, r := hostclock.Steady(at), t.find(client, name)
 	if r == nil && (m.UpdateOnly || t.refused.Load() == refusal(client, m, now)) {
 		return
 	}

@@ -247,3 +247,17 @@ func TestClosest(t *testing.T) {
 		}
 	}
 }
+
+func TestTable_IgnoresAClockStep(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	for _, step := range []time.Duration{year, -year} {
+		h := newHost("postgres")
+		h.start(1, "app")
+		h.keepAsking(1, "postgers")
+		h.now = testutil.Stepped(t, h.now, step)
+		testutil.Equal(t, h.problems(), 1)
+		testutil.Equal(t, h.report("").Lookups[0].Last.Unix(), h.now.Unix())
+		h.pass(2 * maxPause)
+		testutil.Equal(t, h.problems(), 0)
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"berth"
+	"berth/internal/host/hostclock"
 	"berth/internal/text/spelling"
 )
 
@@ -54,7 +55,7 @@ func (t *Table) Resolved(client netip.Addr, name []byte, now time.Time) {
 	waiting := false
 	for _, p := range t.pools[poolLocalUnknown:] {
 		for _, r := range p.rows {
-			if r.elsewhere || r.closed || now.UnixNano()-r.last.Load() > int64(attemptLength) {
+			if r.elsewhere || r.closed || hostclock.Steady(now)-r.last.Load() > int64(attemptLength) {
 				continue
 			}
 			r.elsewhere = r.addr == client && firstLabel(r.name) == string(firstLabel(name))
@@ -69,7 +70,7 @@ func (t *Table) CatalogChanged(changes []berth.Change) {
 	if !t.On() {
 		return
 	}
-	now := time.Now().UnixNano()
+	now := hostclock.Steady(time.Now())
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.changed == nil {

@@ -192,8 +192,12 @@ func Date(list []Problem, firstSeen map[string]time.Time, now time.Time) map[str
 		if p.Since.IsZero() {
 			p.Since = now
 		}
-		p.Since = p.Since.UTC().Truncate(time.Second)
+		// After a step of the clock the problem keeps its age. Otherwise its date must not move, or that wakes clients.
+		if byAge := now.Add(-now.Sub(p.Since)); byAge.Round(0).Sub(p.Since).Abs() > time.Minute {
+			p.Since = byAge
+		}
 		next[p.ID] = p.Since
+		p.Since = p.Since.UTC().Truncate(time.Second)
 	}
 	return next
 }

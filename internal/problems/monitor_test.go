@@ -64,3 +64,10 @@ func TestMonitor_ReadsALargerCatalogLessOften(t *testing.T) {
 		})
 	}
 }
+
+func TestDate_KeepsTheAgeOverAClockStep(t *testing.T) {
+	now, list := time.Now(), []Problem{{ID: "a"}}
+	seen := Date([]Problem{{ID: "a"}}, nil, testutil.Stepped(t, now, -1000*time.Hour))
+	Date(list, seen, now.Add(time.Hour))
+	testutil.Equal(t, list[0].Since.Unix(), now.Unix())
+}

@@ -55,7 +55,7 @@ func (p *Pool) shunFormer(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	until := info.ModTime().Add(cmp.Or(p.cfg.ReconnectTimeout, formerFor))
+	until := time.Now().Add(cmp.Or(p.cfg.ReconnectTimeout, formerFor) - max(time.Since(info.ModTime()), 0))
 	var former sync.Map // by host: a connection does not show its sender's gossip port
 	for _, addr := range p.othersIn(file) {
 		former.Store(hostOf(addr), true)

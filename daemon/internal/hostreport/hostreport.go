@@ -131,7 +131,7 @@ func (h *Reporter) diskFindings() (list []problems.Finding) {
 	aside, _ := fs.Glob(os.DirFS(h.Options.Node.DataDir), "before-*") // the agent may not list what is in them
 	for _, name := range aside {
 		dir := filepath.Join(h.Options.Node.DataDir, name)
-		if mark, err := os.Stat(filepath.Join(dir, recovery.PendingFile)); err == nil && time.Since(mark.ModTime()) >= recovery.ExportTime {
+		if mark, err := os.Stat(filepath.Join(dir, recovery.PendingFile)); err == nil && time.Since(mark.ModTime()).Abs() >= recovery.ExportTime {
 			return append(list, problems.Finding{Kind: problems.KindExportPending, Why: "it is only in " + dir})
 		}
 	}

@@ -124,7 +124,11 @@ func (l *logFile) rotate() error {
 	_ = l.f.Close()
 	l.f = nil
 	base, ext := l.parts()
-	if err := os.Rename(l.cfg.File, base+"-"+strconv.FormatInt(time.Now().UnixNano(), 10)+ext); err != nil && !os.IsNotExist(err) {
+	var last int64
+	if old := l.rotated(); len(old) > 0 { // the names give the order, also after the clock was set back
+		last, _ = strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(old[len(old)-1], base+"-"), ext), 10, 64)
+	}
+	if err := os.Rename(l.cfg.File, fmt.Sprintf("%s-%019d%s", base, max(time.Now().UnixNano(), last+1), ext)); err != nil && !os.IsNotExist(err) {
 		return fmt.Errorf("log_file: %w", err)
 	}
 	l.prune()

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"berth/daemon/options"
@@ -47,4 +48,16 @@ func TestLogFile_RotatesOnlyRegularFiles(t *testing.T) {
 	testutil.NoError(t, os.Symlink(os.DevNull, filepath.Join(dir, "device")))
 	logTwice(t, options.Log{File: filepath.Join(dir, "device"), RotateDuration: time.Nanosecond})
 	testutil.Equal(t, namesIn(t, dir), []string{"device"})
+}
+
+// The fake clock is in the year 2000, whose times have fewer digits.
+func TestLogFile_KeepsTheNewestWhileTheClockIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		c := options.Log{File: filepath.Join(dir, "berth.log"), RotateBytes: 1, RotateMaxFiles: 1}
+		logTwice(t, c)
+		testutil.NoError(t, os.WriteFile(filepath.Join(dir, "berth-1700000000000000000.log"), nil, 0o600))
+		logTwice(t, c)
+		testutil.Equal(t, namesIn(t, dir), []string{"berth-1700000000000000002.log", "berth.log"})
+	})
 }

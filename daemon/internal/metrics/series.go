@@ -33,7 +33,7 @@ func (s *series) add(now time.Time, interval time.Duration, value float32) {
 	v := float64(value)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.now.begin) >= interval {
+	if now.Sub(s.now.begin).Abs() >= interval { // the clock may have been set back
 		s.before, s.now = s.now, period{begin: now.Truncate(interval)}
 	}
 	t := &s.now.total
@@ -103,7 +103,7 @@ func (s *series) quantiles(now time.Time, interval time.Duration) map[float64]fl
 	var recent []*period
 	n, low, high := 0, math.Inf(1), math.Inf(-1)
 	for _, p := range []*period{&s.now, &s.before} {
-		if now.Sub(p.begin) < 2*interval {
+		if now.Sub(p.begin).Abs() < 2*interval {
 			recent = append(recent, p)
 			n, low, high = n+p.total.Count, min(low, p.total.Min), max(high, p.total.Max)
 		}

@@ -53,7 +53,7 @@ func (r *Sink) AddSampleWithLabels(name []string, value float32, labels []gometr
 		s = r.add(string(key), name, labels, now)
 	}
 	s.add(now, r.interval, value)
-	if now.UnixNano() >= r.next.Load() {
+	if left := time.Duration(r.next.Load() - now.UnixNano()); left <= 0 || left > r.interval {
 		r.next.Store(now.Truncate(r.interval).Add(r.interval).UnixNano())
 		r.memory.Data() // begins the interval there, in case no counter or gauge does
 	}

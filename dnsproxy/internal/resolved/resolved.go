@@ -65,7 +65,7 @@ func (r *Reader) Links() ([]Link, error) {
 			r.links = links
 		}
 		// resolved may be restarting, and two changes may share one timestamp.
-		if now.Sub(r.modified) < time.Second {
+		if now.Sub(r.modified).Abs() < time.Second {
 			r.expires = now
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth/httpapi/internal/web"
+	"berth/internal/host/hostclock"
 )
 
 // When all connections are taken, a new one replaces one that has been in its state for this long.
@@ -59,9 +60,9 @@ func (d *descriptors) take(c *limitedConn) bool {
 
 // replaceable prefers a connection without a request. It never returns one with a blocking query.
 func (d *descriptors) replaceable() (slow *limitedConn) {
-	now := time.Now()
+	now := hostclock.Steady(time.Now())
 	for c := range d.conns {
-		switch age := now.Sub(time.Unix(0, c.changed.Load())); {
+		switch age := time.Duration(now - c.changed.Load()); {
 		case !c.busy.Load() && age >= idleGrace:
 			return c
 		case age >= busyGrace && c.waiting.Load() == 0:
@@ -106,7 +107,7 @@ func (l *Limiter) AdmitWaiting(w http.ResponseWriter, r *http.Request) (done fun
 	}
 	conn.waiting.Add(1)
 	return func() {
-		conn.changed.Store(time.Now().UnixNano())
+		conn.changed.Store(hostclock.Steady(time.Now()))
 		conn.waiting.Add(-1)
 		d.waiting.Add(-1)
 	}, nil
@@ -123,7 +124,7 @@ func ConnContext(ctx context.Context, conn net.Conn) context.Context {
 // ConnState is for http.Server.ConnState.
 func ConnState(conn net.Conn, state http.ConnState) {
 	if c := limitedOf(conn); c != nil {
-		c.changed.Store(time.Now().UnixNano())
+		c.changed.Store(hostclock.Steady(time.Now()))
 		c.busy.Store(state == http.StateActive)
 	}
 }

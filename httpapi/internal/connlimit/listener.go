@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/httpapi/internal/web"
+	"berth/internal/host/hostclock"
 	"berth/internal/host/sockets"
 )
 
@@ -57,7 +58,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			continue
 		}
 		d, c := l.limiter.descriptors, &limitedConn{Conn: sockets.Quick(conn), over: over}
-		c.changed.Store(time.Now().UnixNano())
+		c.changed.Store(hostclock.Steady(time.Now()))
 		c.release = sync.OnceFunc(func() {
 			l.release(addr, over != nil)
 			d.release(c)
@@ -159,7 +160,7 @@ type limitedConn struct {
 	over    *excess // set for a spare connection
 
 	busy    atomic.Bool  // it has a request
-	changed atomic.Int64 // when busy was set, in Unix nanoseconds
+	changed atomic.Int64 // when busy was set, hostclock.Steady
 	waiting atomic.Int32 // its blocking queries
 }
 

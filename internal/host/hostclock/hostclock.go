@@ -1,5 +1,5 @@
 // Package hostclock reads an agent's wall clock: the machine's, unless a test has moved it. Choosing by node ID keeps
-// simulation out of the components' Config types, whose fields are promised to stay.
+// simulation out of the components' Config types, whose fields are promised to stay. Steady is the clock for ages.
 package hostclock
 
 import (

@@ -66,7 +66,7 @@ func (s *Formation) moveRaftAside() error {
 func (s *Formation) recallChoice() {
 	if info, err := os.Stat(s.cfg.DataDir.Join(datadir.ClusterID.Name)); err == nil {
 		s.chosen = s.cfg.DataDir.ClusterID(s.log)
-		s.justAbandoned = s.hasAbandoned() && time.Since(info.ModTime()) < foundClusterWait
+		s.justAbandoned = s.hasAbandoned() && time.Since(info.ModTime()).Abs() < foundClusterWait
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // Granted reports whether `berth host install` has given port 53 of an address to berth.
 func Granted(h *hostdns.Host, ip netip.Addr) bool {
 	at := netip.AddrPortFrom(ip, h.DNSPort()).String()
-	if st, err := os.Stat(h.Path(hostdns.GrantFile)); err == nil && time.Since(st.ModTime()) < hostdns.GrantLife {
+	if st, err := os.Stat(h.Path(hostdns.GrantFile)); err == nil && time.Since(st.ModTime()).Abs() < hostdns.GrantLife {
 		data, _ := os.ReadFile(h.Path(hostdns.GrantFile))
 		if slices.Contains(strings.Fields(string(data)), at) {
 			return true

@@ -106,7 +106,7 @@ func (w *reporter) check() {
 // awaitsRepair reports whether resolv.conf has changed so recently that Run may still repair it.
 func (w *reporter) awaitsRepair() bool {
 	st, err := os.Lstat(w.h.Path(hostdns.ResolvConfPath))
-	return w.h.Exists(hostdns.WatchDir) && (err != nil || time.Since(st.ModTime()) < incompleteWait+2*poll)
+	return w.h.Exists(hostdns.WatchDir) && (err != nil || time.Since(st.ModTime()).Abs() < incompleteWait+2*poll)
 }
 
 // culprit guesses which program wrote the file.
