@@ -87,11 +87,12 @@ func (d *doctor) engineRestarted(ctx context.Context, server string) {
 		return
 	}
 	names := probe.DaemonJSON(d.h) + " names berth at " + server
+	byPIDFile := d.r.Wrote(hostdns.DaemonJSON) && !probe.DockerStarted(d.h).IsZero()
 	for _, process := range probe.Dockerds(d.h) {
 		switch age, ok := process.Age(); {
 		case !ok:
 			continue
-		case age > time.Since(dockerConfigured(d.h, d.r)):
+		case !byPIDFile && probe.StartedBefore(d.h, time.Now().Add(-age), dockerConfigured(d.h, d.r)):
 			d.notRestarted(ctx)
 		default:
 			d.add(hostdns.Fine, "", "%s, and dockerd has started since", names)

@@ -28,8 +28,7 @@ func DockerAwaitsRestart(h *hostdns.Host) bool {
 }
 
 func awaitsRestart(h *hostdns.Host, r *record.Record) bool {
-	started := probe.DockerStarted(h)
-	return r.Wrote(hostdns.DaemonJSON) && !started.IsZero() && started.Before(dockerConfigured(h, r))
+	return r.Wrote(hostdns.DaemonJSON) && probe.DockerPredates(h, dockerConfigured(h, r), cmp.Or(r.DockerdAtUpdate, r.DockerdAtInstall))
 }
 
 // dockerConfigured is the latest time at which daemon.json can have got berth's address. r may be nil.
@@ -49,7 +48,7 @@ func dockerConfigured(h *hostdns.Host, r *record.Record) (at time.Time) {
 
 // loadedServers returns the setting dns of a dockerd that awaits its restart.
 func loadedServers(h *hostdns.Host, r *record.Record) (servers []string) {
-	if !r.DockerUpdated.IsZero() && probe.DockerStarted(h).After(r.Installed) {
+	if !r.DockerUpdated.IsZero() && !probe.DockerPredates(h, r.Installed, r.DockerdAtInstall) {
 		return r.DockerReplaced
 	}
 	for _, p := range r.Change(hostdns.DaemonJSON).Pointers {
@@ -69,8 +68,7 @@ func inheritsBerth(h *hostdns.Host, r *record.Record) bool {
 	}
 	if slices.Equal(servers, []netip.Addr{hostdns.StubListener}) {
 		link, err := os.Lstat(h.Path(hostdns.ResolvConfPath))
-		started := probe.DockerStarted(h)
-		if err == nil && link.Mode().Type() == os.ModeSymlink && !started.IsZero() && link.ModTime().After(started) {
+		if err == nil && link.Mode().Type() == os.ModeSymlink && probe.DockerPredates(h, link.ModTime(), nil) {
 			return false // dockerd looks for resolved only when it starts
 		}
 		servers = resolvconf.Read(h.Path(hostdns.ResolvedReal)).Servers
@@ -116,7 +114,7 @@ func olderContainers(ctx context.Context, h *hostdns.Host, r *record.Record) str
 	e, err := probe.InspectEngine(ctx, h)
 	older := slices.DeleteFunc(e.Running(), func(c probe.Container) bool {
 		bypasses := r.Wrote(hostdns.ResolvconfHead) && probe.QueriesTailscale(h, c)
-		return c.State.StartedAt.After(r.Installed) && !bypasses || len(c.HostConfig.DNS) > 0 || c.IsAgent()
+		return !probe.StartedBefore(h, c.State.StartedAt, r.Installed) && !bypasses || len(c.HostConfig.DNS) > 0 || c.IsAgent()
 	})
 	if err != nil || len(older) == 0 {
 		return ""

@@ -13,7 +13,7 @@ import (
 // adviseOnContainers follows an uninstall, and says what containers need so that they no longer query berth.
 func adviseOnContainers(ctx context.Context, h *hostdns.Host, r *record.Record) {
 	e, err := probe.InspectEngine(ctx, h)
-	pinned, younger := dependents(e, r)
+	pinned, younger := dependents(h, e, r)
 	if pinned != nil {
 		h.Printf("Warning: take %s out of the dns setting of these containers, or they will have no DNS: %s\n",
 			hostdns.OwnAddr, strings.Join(pinned, ", "))
@@ -31,7 +31,7 @@ func adviseOnContainers(ctx context.Context, h *hostdns.Host, r *record.Record) 
 func warnOfContainers(ctx context.Context, h *hostdns.Host, r *record.Record) {
 	const warning = "Warning: once the agent is gone, "
 	e, _ := probe.InspectEngine(ctx, h) // an engine that is down reads its settings when it starts
-	switch _, younger := dependents(e, r); {
+	switch _, younger := dependents(h, e, r); {
 	case r.Wrote(hostdns.DaemonJSON) && dockerdMayNameBerth(h, r) && len(e.Containers) > 0:
 		h.Println(warning + "containers will have no DNS until Docker restarts. " + probe.RestartEffect(ctx, h))
 	case r.Wrote(hostdns.StandbyUnit) && younger != nil:
@@ -40,12 +40,12 @@ func warnOfContainers(ctx context.Context, h *hostdns.Host, r *record.Record) {
 }
 
 // dependents returns the containers that name berth themselves, and those that have inherited it from the installation r.
-func dependents(e probe.Engine, r *record.Record) (pinned, younger []string) {
+func dependents(h *hostdns.Host, e probe.Engine, r *record.Record) (pinned, younger []string) {
 	for _, c := range e.Containers {
 		switch name := strings.TrimPrefix(c.Name, "/"); {
 		case slices.Contains(c.HostConfig.DNS, hostdns.OwnAddr.String()):
 			pinned = append(pinned, name)
-		case c.State.Pid != 0 && c.State.StartedAt.After(r.Installed) && len(c.HostConfig.DNS) == 0:
+		case c.State.Pid != 0 && !probe.StartedBefore(h, c.State.StartedAt, r.Installed) && len(c.HostConfig.DNS) == 0:
 			younger = append(younger, name)
 		}
 	}
@@ -55,7 +55,6 @@ func dependents(e probe.Engine, r *record.Record) (pinned, younger []string) {
 // dockerdMayNameBerth is false only if dockerd is known to have started before daemon.json first named berth. The records
 // of earlier releases, and of hosts without systemd, do not show that.
 func dockerdMayNameBerth(h *hostdns.Host, r *record.Record) bool {
-	started := probe.DockerStarted(h)
-	return started.IsZero() || !started.Before(r.Installed) || len(r.DockerReplaced) > 0 ||
+	return !probe.DockerPredates(h, r.Installed, r.DockerdAtInstall) || len(r.DockerReplaced) > 0 ||
 		!r.Wrote(hostdns.DaemonJSON) || !r.Wrote(hostdns.WatchUnit)
 }

@@ -23,8 +23,9 @@ func TestUninstall_AsksForTheSmallestRestart(t *testing.T) {
 		if hosttest.UnderSystemd(b); !c.installedBefore {
 			hosttest.WithAddrs(b)
 		}
-		applyPlan(t, b, Options{})
 		b.Write(hostdns.DockerPIDFile, "1")
+		testutil.NoError(t, os.Chtimes(b.Path(hostdns.DockerPIDFile), time.Time{}, b.Now().Add(-time.Hour)))
+		applyPlan(t, b, Options{})
 		testutil.NoError(t, os.Chtimes(b.Path(hostdns.DockerPIDFile), time.Time{}, b.Now().Add(c.dockerStarted)))
 		b.Programs.Missing = nil
 		b.Programs.Reply["docker container"] = func([]string) (string, error) {

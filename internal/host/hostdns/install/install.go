@@ -137,9 +137,9 @@ func prepare(h *hostdns.Host, o *Options) (*facts, error) {
 
 // record describes the plan as an installation.
 func (p *plan) record(names []string) *record.Record {
-	o, now := p.o, p.h.Time().UTC()
+	o, now, dockerd := p.o, p.h.Time().UTC(), probe.DockerStarted(p.h).UTC()
 	r := &record.Record{Release: version.Number(), Mode: o.Mode, Address: o.Address.String(), Domain: o.Domain,
-		Installed: now, Changes: p.changes}
+		Installed: now, DockerdAtInstall: &dockerd, Changes: p.changes}
 	r.Choices, r.HandedOver = &o.asked, p.handedOver
 	if slices.Contains(names, hostdns.Absolute(o.TestName)) {
 		r.TestName = o.TestName
@@ -151,8 +151,9 @@ func (p *plan) record(names []string) *record.Record {
 		r.HandedOver = slices.Concat(old.HandedOver, r.HandedOver)
 		r.TestName, r.SearchUpdated = cmp.Or(r.TestName, old.TestName), old.SearchUpdated
 		r.Installed, r.DockerUpdated, r.DockerReplaced = old.Installed, old.DockerUpdated, old.DockerReplaced
+		r.DockerdAtInstall, r.DockerdAtUpdate = old.DockerdAtInstall, old.DockerdAtUpdate
 		if p.dockerChanges {
-			r.DockerUpdated, r.DockerReplaced = now, p.dockerServers
+			r.DockerUpdated, r.DockerdAtUpdate, r.DockerReplaced = now, &dockerd, p.dockerServers
 		}
 		if old.HasFormerSearch() && !r.HasFormerSearch() {
 			r.SearchUpdated = now

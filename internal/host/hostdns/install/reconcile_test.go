@@ -227,3 +227,14 @@ func TestReconcile_DoesNotReviveWhatWasRemovedByHand(t *testing.T) {
 	testutil.Equal(t, Reconcile(t.Context(), b.Host), hostdns.ErrNotInstalled)
 	testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
 }
+
+func TestResume_EndsAnUnconfirmedChangeOnceTheClockHasGoneBack(t *testing.T) {
+	b := hosttest.New(t)
+	testutil.NoError(t, installYes(b, Options{}))
+	watcher := otherTerminal(b)
+	b.Out = cues{confirmPrompt: func() {
+		testutil.NoError(t, os.Chtimes(b.Path(hostdns.StateCopy), time.Time{}, time.Now().AddDate(1, 0, 0)))
+		testutil.NoError(t, hosttest.ErrorOf(Resume(watcher)))
+	}}
+	hosttest.WantError(t, installYes(b, Options{Search: hostdns.Last, Confirm: time.Second}), "by another process")
+}

@@ -96,3 +96,10 @@ func TestRecord_KeepsTheServersThatDockerdHasLoaded(t *testing.T) {
 	testutil.HoldsJSON(t, r, fixture)
 	testutil.Equal(t, r.DockerReplaced, []string{"172.17.0.1"})
 }
+
+func TestRecord_KeepsTheRunsOfDockerd(t *testing.T) {
+	const fixture = "../testdata/dockerd-runs/host-dns.json"
+	r, err := readFixture(t, fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -129,7 +130,7 @@ func restoreRecord(h *hostdns.Host, earlier *record.Record) error {
 func Resume(h *hostdns.Host) (*record.Record, error) {
 	_ = tailscale.Finish(context.Background(), h) // tailscaled may not have started yet, and the watcher comes again
 	r, err := record.Load(h)
-	if err != nil || r.Rollback == nil || r.Phase == record.PhaseWaiting && h.Time().Before(r.ConfirmBy.Add(confirmGrace)) {
+	if err != nil || r.Rollback == nil || r.Phase == record.PhaseWaiting && mayBeConfirmed(h, r) {
 		return r, err
 	}
 	r.Rollback.Changes = slices.DeleteFunc(r.Rollback.Changes, func(c record.Change) bool { return writtenByOthers(h, r, c.Path) })
@@ -142,6 +143,14 @@ func Resume(h *hostdns.Host) (*record.Record, error) {
 		return nil, err
 	}
 	return record.Load(h)
+}
+
+// mayBeConfirmed is also false once the clock has gone back, as at a reboot into 1970. The change may have broken the
+// lookups that NTP needs, and then its time would never be over.
+func mayBeConfirmed(h *hostdns.Host, r *record.Record) bool {
+	saved, err := os.Stat(h.Path(hostdns.StateCopy))
+	wentBack := err == nil && time.Until(saved.ModTime()) > time.Minute
+	return !wentBack && h.Time().Before(r.ConfirmBy.Add(confirmGrace))
 }
 
 // writtenByOthers reports whether a file of r has a content that r has neither found nor planned.

@@ -2,6 +2,8 @@ package probe
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -52,4 +54,23 @@ func DockerStarted(h *hostdns.Host) time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// DockerPredates reports whether dockerd is known to have run since before a change. found is DockerStarted at that time,
+// or nil if it was not recorded.
+func DockerPredates(h *hostdns.Host, change time.Time, found *time.Time) bool {
+	started := DockerStarted(h)
+	if found != nil {
+		return !started.IsZero() && started.Equal(*found)
+	}
+	return !started.IsZero() && StartedBefore(h, started, change)
+}
+
+// StartedBefore reports whether a running process is older than a change. A host without a clock boots with a date in the
+// past, so the dates count only if that of the change lies within this boot.
+func StartedBefore(h *hostdns.Host, started, change time.Time) bool {
+	text, _ := os.ReadFile(h.Path("/proc/uptime"))
+	uptime, age := math.Inf(1), time.Since(change).Seconds()
+	_, _ = fmt.Sscan(string(text), &uptime) // without it, any date in the past counts
+	return started.Before(change) && age >= 0 && age < uptime
 }

@@ -46,6 +46,10 @@ type Record struct {
 	// DockerReplaced are the servers that daemon.json had until DockerUpdated, or from an installation that was removed.
 	// dockerd keeps them until it restarts.
 	DockerReplaced []string `json:"docker_replaced,omitempty"`
+	// DockerdAtInstall and DockerdAtUpdate are probe.DockerStarted at Installed and at DockerUpdated. They identify a run of
+	// dockerd even if its clock was wrong, and are nil up to 0.5.0.
+	DockerdAtInstall *time.Time `json:"dockerd_at_install,omitempty"`
+	DockerdAtUpdate  *time.Time `json:"dockerd_at_update,omitempty"`
 
 	// Release has planned the installation last. It is empty up to 0.5.0.
 	Release string `json:"release,omitempty"`
