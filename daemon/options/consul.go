@@ -12,6 +12,7 @@ import (
 var aliases = []config.Alias{
 	{Name: "service", Of: "services", One: true},
 	{Name: "check", Of: "checks", One: true},
+	{Name: "consul.keep_daily_backups", Of: "backup.keep_daily"}, // for 00-defaults.yaml: earlier releases ignore that section
 	{Name: "start_join", Of: "retry_join", Flag: "join"},
 	{Name: "start_join_wan", Of: "retry_join_wan", Flag: "join-wan"},
 	{Name: "non_voting_server", Of: "read_replica", Flag: "non-voting-server"},

@@ -289,6 +289,9 @@ func (l *loader) validate() {
 	l.validateACL()
 	l.check(errors.Join(l.DNS.Validate(), l.HTTP.Validate(), l.Registrator.Validate(), l.Notify.Validate()))
 	l.check(l.Backup.Validate())
+	if l.given.Chosen("backup.keep") && !l.given.Chosen("backup.keep_daily") { // that number limits all backups
+		l.Backup.KeepDaily = 0
+	}
 	if l.Backup.Directory != "" && !l.Store.Server {
 		l.warn("backup.directory has no effect on a client agent: set it on the servers")
 		l.Backup.Directory = ""

@@ -47,3 +47,16 @@ func TestNewInstallation_LeavesVariablesToTheirPrograms(t *testing.T) {
 	testutil.Equal(t, load(t, append(newInstallation(t), "-dev")...).Registrator.StrictEnv, true)
 	testutil.Equal(t, load(t, "-dev").Registrator.StrictEnv, false)
 }
+
+func TestNewInstallation_KeepsDailyBackups(t *testing.T) {
+	testutil.Equal(t, load(t, "-dev").Backup.KeepDaily, 0)
+	for own, want := range map[string]int{
+		"backup: {interval: 2h}":                               14,
+		"backup: {keep: 3}":                                    0,
+		"backup: {keep_daily: 0}":                              0,
+		"backup: {keep: 3, keep_daily: 7}":                     7,
+		"{backup: {keep: 3}, consul: {keep_daily_backups: 5}}": 5,
+	} {
+		testutil.Equal(t, load(t, append(newInstallation(t), "-dev", "-config", own)...).Backup.KeepDaily, want)
+	}
+}

@@ -14,9 +14,9 @@ After a reload, ` + "`berth status`" + ` names those that wait for one.
 Durations look like ` + "`10s`, `5m`, `12h`, `1d` or `2w`" + `.
 Addresses may be go-sockaddr templates such as ` + "`{{ GetInterfaceIP \"eth0\" }}`" + `.
 Defaults are in YAML, and a blank one is false, 0 or empty. Where the default is *unset*, omitting the key has an effect
-of its own, which the description gives. A new installation changes five defaults in /etc/berth/00-defaults.yaml:
-` + "`registrator.explicit`, `consul.strict_env`, `dns_config.hold_last_healthy`, `dns_config.stop_rebind`" + ` and
-` + "`consul.reverse_names`" + `.
+of its own, which the description gives. A new installation changes six defaults in /etc/berth/00-defaults.yaml:
+` + "`registrator.explicit`, `consul.strict_env`, `dns_config.hold_last_healthy`, `dns_config.stop_rebind`" + `,
+` + "`consul.reverse_names` and, unless you set `backup.keep`, `backup.keep_daily`" + `.
 
 ## Files
 

@@ -114,6 +114,7 @@ func (g *Given) add(later values) {
 		delete(g.preset, o.key)
 		if o.alias != nil && now.Kind() != reflect.Slice {
 			g.set[o.alias.Of] = extend(reflect.Value{}, now)
+			delete(g.preset, o.alias.Of)
 		}
 	}
 }
@@ -233,6 +234,9 @@ func (g *Given) text(name, format string, text []byte) {
 	g.add(layer)
 	if filepath.Base(name) == DefaultsFile {
 		for key := range layer {
+			if o := g.table.byKey[key]; o != nil && o.alias != nil {
+				key = o.alias.Of
+			}
 			g.preset[key] = true
 		}
 	}

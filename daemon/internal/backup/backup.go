@@ -26,6 +26,7 @@ type Config struct {
 	Directory string        `key:"directory" unset:"off, but berth init sets it on servers" weak:"zz-init.yaml" reload:"yes" doc:"directory for this server's scheduled snapshots; empty is off"`
 	Interval  time.Duration `key:"interval" default:"1h" valid:"1s.." reload:"yes" doc:"interval between backups"`
 	Keep      int           `key:"keep" default:"24" valid:"1.." reload:"yes" doc:"number of backups to keep, if the disk has space"`
+	KeepDaily int           `key:"keep_daily" valid:"0.." reload:"yes" doc:"number of days for which each day's first backup is kept, in addition to backup.keep"`
 }
 
 // Validate refuses what would do harm: without a pause, new backups replace all others at once.
@@ -182,6 +183,7 @@ func (s *Scheduler) step(c *Config, content Content, notCurrent error) (next tim
 		s.last.Store(now.Unix())
 		s.saved, next = saved{path: shelf.own[0].Path, Content: content}, now.Add(c.Interval)
 	}
+	shelf.exemptDaily(c.Keep, c.KeepDaily)
 	return next, shelf.prune(c.Keep, c.Interval)
 }
 

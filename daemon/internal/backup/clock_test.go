@@ -1,10 +1,13 @@
 package backup
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"berth/internal/datadir/backupfile"
 	"berth/internal/testkit/testutil"
 )
 
@@ -59,5 +62,39 @@ func TestScheduler_ARepeatedSecondOverwritesNoBackup(t *testing.T) {
 		s.wrongClock(-time.Hour - time.Second)
 		s.has(0, "00:00:00 01:00:00 00:00:01")
 		s.stop()
+	})
+}
+
+func TestScheduler_DailyBackupsOutlastWrongClocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		c := Config{Directory: s.dir, Interval: 6 * time.Hour, Keep: 4, KeepDaily: 5}
+		s.Scheduler = New("n", c, s.src, testutil.Logger(t))
+		step := func(times int, pause, ahead time.Duration) {
+			s.src.ahead.Store(int64(ahead))
+			for range times {
+				time.Sleep(pause)
+				_, err := s.step(&c, Content{}, nil)
+				testutil.NoError(t, err)
+			}
+		}
+		kept := func() (dayAndHour []string) {
+			files, err := backupfile.List(s.dir)
+			testutil.NoError(t, err)
+			for _, f := range slices.Backward(files) {
+				dayAndHour = append(dayAndHour, f.Time.Format("2/15"))
+			}
+			return dayAndHour
+		}
+		step(8*4, c.Interval, 0)
+		want := strings.Fields("4/00 5/00 6/00 7/00 8/00 8/06 8/12 8/18 9/00")
+		testutil.Equal(t, kept(), want)
+		for i := range time.Duration(8) {
+			step(1, time.Minute, (2*i-7)*year)
+			step(1, time.Minute, 0)
+		}
+		testutil.Equal(t, kept()[:4], want[1:5]) // the first is older than five days by now
+		step(8*4, c.Interval, 0)
+		testutil.Equal(t, kept(), strings.Fields("12/00 13/00 14/00 15/00 16/00 16/06 16/12 16/18 17/00"))
 	})
 }

@@ -79,6 +79,25 @@ func (s *shelf) remove(f backupfile.File) error {
 	return nil
 }
 
+// exemptDaily hides the daily backups from prune: the first of each date, apart from the newest keep backups. One expires
+// only if both its place and its date say so. A wrong clock would otherwise make all look old, or fill their places.
+func (s *shelf) exemptDaily(keep, days int) {
+	const day = 24 * time.Hour
+	keep = min(keep, len(s.own))
+	older, place := slices.Clone(s.own[keep:]), 0
+	s.own = s.own[:keep]
+	for i, f := range older {
+		sameDate := func(other backupfile.File) bool { return other.Time.Truncate(day).Equal(f.Time.Truncate(day)) }
+		near := func(other backupfile.File) bool { return int(other.Time.Sub(f.Time).Abs()/day) < days }
+		if !slices.ContainsFunc(older[i+1:], sameDate) {
+			if place++; place <= days || slices.ContainsFunc(s.own[:keep], near) {
+				continue
+			}
+		}
+		s.own = append(s.own, f)
+	}
+}
+
 // prune leaves keep backups of the present cluster.
 func (s *shelf) prune(keep int, interval time.Duration) error {
 	for len(s.own) > keep {

@@ -12,3 +12,5 @@ consul:
   reverse_names: fallback
   # A container that a label names is configured by labels. Its own SERVICE_ variables stay out of the catalog.
   strict_env: true
+  # A server also keeps one backup a day for two weeks, unless you set backup.keep or backup.keep_daily.
+  keep_daily_backups: 14
