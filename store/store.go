@@ -214,6 +214,7 @@ func (s *Store) Run(ctx context.Context) error {
 		work.Go(func() error { return s.awaitReturn(workCtx) })
 		work.Go(func() error { return s.recovery.Run(workCtx) })
 		work.Go(func() error { return s.probeLinks(workCtx, s.live.doubtServer) })
+		work.Go(func() error { return s.clock.Announce(workCtx, s.announcer.AnnounceSkew) })
 		loops := append(append(s.loops(), s.live.loops()...), s.joiner.RunLAN, s.joiner.RunWAN, s.ports.DropGone,
 			s.sendCoordinates, s.ports.RetireKeys, s.roster.Follow, s.roster.Apply, s.keepID, s.sendUses)
 		for _, loop := range loops {

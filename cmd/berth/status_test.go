@@ -75,3 +75,12 @@ func TestStatus_DockerIsConnectedOnlyIfItIs(t *testing.T) {
 		a.ask(t, "status").mustSay(t, 0, want)
 	}
 }
+
+func TestStatus_ShowsTheWrongClocksOfLivingHosts(t *testing.T) {
+	a := newFakeAgent(t, map[string]string{
+		"GET /v1/status/leader": `"192.0.2.1:8300"`,
+		"GET /v1/agent/members": `[{"Name":"a","Status":1,"Tags":{"skew":"2h0m0s"}}, {"Name":"b","Status":1},
+			{"Name":"c","Status":1,"Tags":{"skew":"-5m0s"}}, {"Name":"d","Status":4,"Tags":{"skew":"5m0s"}}]`,
+	})
+	a.ask(t, "status").mustSay(t, 0, "Clocks a is 2h ahead, c is 5m behind; set up NTP")
+}

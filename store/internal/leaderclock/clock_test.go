@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"berth/internal/host/hostclock"
 	"berth/internal/testkit/testutil"
 )
 
@@ -18,5 +19,15 @@ func TestClock_CorrectsOnlyWhatLatencyCannotExplain(t *testing.T) {
 			c.Observe(0) // from a leader that sends no time
 			testutil.Equal(t, c.Now(), c.Local())
 		}
+	})
+}
+
+func TestClock_KeepsTheLeadersTimeOverAStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(t.Name())
+		hostclock.Simulate(t.Name(), -time.Hour)
+		c.Observe(time.Now().UnixNano())
+		hostclock.Simulate(t.Name(), 0)
+		testutil.Equal(t, c.Now(), time.Now().UnixNano())
 	})
 }

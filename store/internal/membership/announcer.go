@@ -32,6 +32,7 @@ type Announcer struct {
 	diskTag   atomic.Bool            // problems.TagUnwritable is set
 	behind    atomic.Bool            // member.TagBehind is set
 	strict    atomic.Bool            // problems.TagOnlyPassing is set
+	skew      atomic.Int64           // value of problems.TagClockSkew
 	forGood   atomic.Bool            // see AnnounceLeave
 }
 
@@ -58,6 +59,9 @@ func (a *Announcer) GossipTags() map[string]string {
 	}
 	if a.strict.Load() {
 		t[problems.TagOnlyPassing] = "1"
+	}
+	if skew := a.skew.Load(); skew != 0 {
+		t[problems.TagClockSkew] = time.Duration(skew).String()
 	}
 	if !a.cfg.Self.Server {
 		return t
@@ -149,6 +153,13 @@ func (a *Announcer) AnnounceOnlyPassing(is bool) {
 	}
 }
 
+// AnnounceSkew sets problems.TagClockSkew, or with 0 clears it.
+func (a *Announcer) AnnounceSkew(ahead time.Duration) {
+	if a.skew.Swap(int64(ahead)) != int64(ahead) {
+		a.announceTags(a.directory.LAN)
+	}
+}
+
 // AnnounceTags tells the other agents that this one's tags have changed.
 func (a *Announcer) AnnounceTags() { a.announceTags(a.directory.LAN, a.directory.WAN) }
 
@@ -161,6 +172,7 @@ func (a *Announcer) announceTags(pools ...*gossip.Pool) {
 		tags := a.GossipTags()
 		if pool == a.directory.WAN {
 			delete(tags, member.TagBehind)
+			delete(tags, problems.TagClockSkew)
 			delete(tags, problems.TagOnlyPassing)
 		}
 		err := pool.SetTags(tags)

@@ -73,6 +73,7 @@ type clusterOverview struct {
 	Services         *int
 	Instances        tally
 	Backup           *apitypes.Backup
+	ClockSkew        map[string]berth.Duration `json:",omitempty"` // by host: how far it is ahead of the leader
 }
 
 // errFiltered says that ACLs may have emptied a list.
@@ -301,9 +302,12 @@ func (o *overview) readMembers(e *cli.Env) []berth.Member {
 		return nil
 	}
 	servers := tally{}
-	o.Cluster.Members = tally{}
+	o.Cluster.Members, o.Cluster.ClockSkew = tally{}, map[string]berth.Duration{}
 	for _, m := range members {
 		o.Cluster.Members[m.Status.String()]++
+		if skew, err := time.ParseDuration(m.Tags[problems.TagClockSkew]); err == nil && m.Status == berth.MemberAlive {
+			o.Cluster.ClockSkew[m.Name] = berth.Duration(skew)
+		}
 		if m.Tags["role"] == "consul" {
 			servers[m.Status.String()]++
 		}

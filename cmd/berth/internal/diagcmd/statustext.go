@@ -176,6 +176,17 @@ func (o *overview) printCluster(e *statusScreen) {
 	e.statusLine("Members", members, c.Members.states()...)
 	e.statusLine("Services", services, c.Instances.states()...)
 	e.statusLine("Backup", o.backupText())
+	if hosts := slices.Sorted(maps.Keys(c.ClockSkew)); len(hosts) > 0 && leader != "" {
+		e.statusLine("Clocks", plain.Some(hosts, statusNames, c.skewText)+"; set up NTP there and on the leader")
+	}
+}
+
+func (c clusterOverview) skewText(host string) string {
+	skew := c.ClockSkew[host].D()
+	if skew < 0 {
+		return host + " is " + age(-skew) + " behind"
+	}
+	return host + " is " + age(skew) + " ahead"
 }
 
 func (o *overview) printProblems(e *statusScreen) {
