@@ -193,6 +193,10 @@ func (e *engine) list(ctx context.Context) ([]listed, error) {
 	return out, nil
 }
 
+func (e *engine) listAll(ctx context.Context) ([]container.Summary, error) {
+	return e.cli.ContainerList(ctx, container.ListOptions{All: true})
+}
+
 // listExited returns the IDs of the containers that have run and do not any more.
 func (e *engine) listExited(ctx context.Context) (ids []string, err error) {
 	exited := filters.NewArgs(filters.Arg("status", "exited"))

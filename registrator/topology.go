@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/docker/docker/api/types/container"
-
 	"berth"
 )
 
@@ -109,7 +107,7 @@ func (w *watcher) listAll(ctx context.Context, eng *engine) error {
 	unlisted := w.projects.all() // before the list, which lacks containers that are newer
 	lctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	list, err := eng.cli.ContainerList(lctx, container.ListOptions{All: true})
+	list, err := eng.listAll(lctx)
 	if err != nil {
 		return err
 	}
