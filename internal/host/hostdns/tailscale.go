@@ -12,7 +12,7 @@ import (
 // names TailscaleResolver, and forwards to the servers of the backup. It renames the backup back when it stops.
 const (
 	TailscaleBackup = "/etc/resolv.pre-tailscale-backup.conf"
-	tailscaleSocket = "/run/tailscale/tailscaled.sock"
+	TailscaleSocket = "/run/tailscale/tailscaled.sock"
 )
 
 // TailscaleRecord exists while tailscaled manages resolv.conf through Debian's resolvconf. It then forwards to the servers
@@ -34,7 +34,7 @@ func ByTailscale(conf resolvconf.File) bool {
 // outlived Tailscale in a file that somebody has edited.
 func (h *Host) TailscaleHasMovedResolvConf() bool {
 	conf := h.EffectiveResolvConf()
-	return ByTailscale(conf) && (slices.Contains(conf.Servers, TailscaleResolver) || h.Exists(tailscaleSocket))
+	return ByTailscale(conf) && (slices.Contains(conf.Servers, TailscaleResolver) || h.Exists(TailscaleSocket))
 }
 
 // EffectiveResolvConf is the file that programs read, which may be Tailscale's.

@@ -238,3 +238,13 @@ func TestResume_EndsAnUnconfirmedChangeOnceTheClockHasGoneBack(t *testing.T) {
 	}}
 	hosttest.WantError(t, installYes(b, Options{Search: hostdns.Last, Confirm: time.Second}), "by another process")
 }
+
+func TestReconcile_StaysBehindTailscaleWhileContainersAreUnknown(t *testing.T) {
+	b, r := hosttest.New(t), &record.Record{Mode: hostdns.ResolvConf}
+	hosttest.WithMacvlan(b)
+	b.Write(hostdns.TailscaleRecord, "nameserver 100.100.100.100\n")
+	b.Programs.Reply["docker container inspect"] = func([]string) (string, error) { return "[]\n", errors.New("timeout") }
+	testutil.Equal(t, servedThroughTailscale(b.Host, r), "") // the engine is down
+	b.Write(hostdns.DockerPIDFile, "1")
+	hosttest.Contains(t, servedThroughTailscale(b.Host, r), "`docker inspect` fails")
+}

@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -80,7 +81,11 @@ func servedThroughTailscale(h *hostdns.Host, r *record.Record) string {
 	if r == nil || r.Mode != hostdns.ResolvConf || !predatesTailscale(h, r) {
 		return ""
 	}
-	e, _ := probe.InspectEngine(context.Background(), h) // an engine that is down runs none
+	e, err := probe.InspectEngine(context.Background(), h)
+	live, _ := filepath.Glob(h.Path("/run/docker/runtime-*/moby/*")) // with live-restore they outlast dockerd
+	if err != nil && (len(live) > 0 || !probe.DockerStarted(h).IsZero()) {
+		return "possibly all, since `docker inspect` fails"
+	}
 	return probe.ContainerNames(slices.DeleteFunc(e.Running(), func(c probe.Container) bool {
 		return !probe.QueriesTailscale(h, c) || c.IsAgent()
 	}))

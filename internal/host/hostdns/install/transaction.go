@@ -128,7 +128,9 @@ func restoreRecord(h *hostdns.Host, earlier *record.Record) error {
 
 // Resume rolls back what an interrupted command has left unfinished, and returns the record afterwards. The caller holds the lock.
 func Resume(h *hostdns.Host) (*record.Record, error) {
-	_ = tailscale.Finish(context.Background(), h) // tailscaled may not have started yet, and the watcher comes again
+	if h.Exists(hostdns.TailscaleSocket) {
+		_ = tailscale.Finish(context.Background(), h) // tailscaled may not be ready yet, and the watcher comes again
+	}
 	r, err := record.Load(h)
 	if err != nil || r.Rollback == nil || r.Phase == record.PhaseWaiting && mayBeConfirmed(h, r) {
 		return r, err

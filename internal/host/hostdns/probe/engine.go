@@ -115,7 +115,8 @@ func Inspect(ctx context.Context, h *hostdns.Host, kind, listFlags string, into 
 	}
 	// If an object has gone meanwhile, docker fails but prints the others.
 	out, err = h.Runner().Run(ctx, "", slices.Concat(docker, []string{"inspect"}, ids)...)
-	if bad := json.Unmarshal([]byte(out), into); bad != nil {
+	allFailed := err != nil && strings.TrimSpace(out) == "[]" && !strings.Contains(strings.ToLower(err.Error()), "no such "+kind)
+	if bad := json.Unmarshal([]byte(out), into); bad != nil || allFailed {
 		return errors.Join(err, bad)
 	}
 	return nil

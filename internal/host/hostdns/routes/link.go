@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 
@@ -23,6 +24,10 @@ func exists(h *hostdns.Host) bool { return h.Exists("/sys/class/net/" + link) }
 
 // ResolvedRuns comes before resolvectl, which would start a service that the administrator has stopped.
 func ResolvedRuns(ctx context.Context, h *hostdns.Host) bool {
+	const units = "/run/systemd/units" // has a link for each unit that is not stopped
+	if _, err := os.Lstat(h.Path(units + "/invocation:systemd-resolved.service")); err != nil && h.Exists(units) {
+		return false
+	}
 	_, err := h.Runner().Run(ctx, "", "systemctl", "is-active", "systemd-resolved")
 	return err == nil
 }

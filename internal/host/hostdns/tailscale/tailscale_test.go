@@ -156,7 +156,10 @@ func TestResume_TurnsOnOnlyWhatBerthHasTurnedOff(t *testing.T) {
 	d.Programs.Reply[on] = func([]string) (string, error) { return "", errors.New("killed") }
 	hosttest.WantError(t, tailscale.Reload(t.Context(), d.Host), "killed")
 	testutil.Equal(t, d.Read("/var/lib/berth-host-dns/tailscale-dns-off"), "") // later releases must find it
-	d.Programs.Reply[on] = working
+	d.Programs.Reply[on], d.Programs.Ran = working, nil
+	testutil.NoError(t, hosttest.ErrorOf(install.Resume(d.Host)))
+	testutil.Equal(t, len(d.Programs.Ran), 0) // tailscaled is down
+	d.Write("/run/tailscale/tailscaled.sock", "")
 	testutil.NoError(t, hosttest.ErrorOf(install.Resume(d.Host)))
 	testutil.Equal(t, tailscale.InFront(d.Host), true)
 

@@ -82,3 +82,15 @@ func TestKeeper_Routes(t *testing.T) {
 	hosttest.Contains(t, fmt.Sprint(w.Programs.Ran), "resolvectl domain veth-berth ~example.com")
 	hosttest.Contains(t, ran(`{}`), "ip link del veth-berth")
 }
+
+func TestKeeper_RunsNothingWhileResolvedIsStopped(t *testing.T) {
+	w := newWatched(t, hosttest.HostResolved, install.Options{NoDocker: true})
+	w.Write("/run/systemd/units/invocation:other.service", "")
+	w.Write(hostdns.StandbyRules, `{"Hosts": ["shop.lan."]}`)
+	w.Programs.Ran = nil
+	w.pass(poll)
+	testutil.Equal(t, len(w.Programs.Ran), 0)
+	w.Link("/run/systemd/units/invocation:systemd-resolved.service", "0123abcd")
+	w.pass(poll)
+	hosttest.Contains(t, fmt.Sprint(w.Programs.Ran), "resolvectl domain veth-berth ~shop.lan")
+}
