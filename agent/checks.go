@@ -29,6 +29,7 @@ type localCheck struct {
 	restored      bool        // criticalSince is from before a restart
 	removal       *time.Timer // for DeregisterCriticalServiceAfter
 	end           *time.Timer // of a maintenance with an end; calls endInTime
+	endsAt        int64       // see wantedCheck.end
 	outputWaits   bool        // for host.writeOutputs
 	quickUntil    time.Time   // see check.Task
 	worked        bool        // see noteResult

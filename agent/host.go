@@ -116,11 +116,14 @@ func newHost(cfg Config) *host {
 // close stops the timers of all checks and makes later calls fail.
 func (h *host) close() {
 	h.mu.Lock()
+	for id, c := range h.checks {
+		c.stop()
+		if c.expiry != nil || c.removal != nil { // the clock may have been stepped since their dates were saved
+			h.saveStatus(id)
+		}
+	}
 	h.saveStatuses()
 	h.closed = true
-	for _, c := range h.checks {
-		c.stop()
-	}
 	if h.laterOutputs != nil {
 		h.laterOutputs.Stop()
 	}
@@ -219,7 +222,7 @@ func (h *host) putService(id string, old, svc *localService) {
 func (h *host) endOldMaintenance(id string, svc *localService) {
 	s, cid := h.source(sourceMaintenance), berth.ServiceMaintenancePrefix+id
 	if w := s.checks[cid]; w != nil && w.def.Container != "" &&
-		(w.def.Container != svc.row.Meta[berth.MetaContainer] || w.def.Until != 0 && w.def.Until <= time.Now().UnixNano()) {
+		(w.def.Container != svc.row.Meta[berth.MetaContainer] || w.def.Until != 0 && h.timeLeft(w) <= 0) {
 		s.deleteCheck(cid)
 		signal.Wake(h.flush)
 	}
@@ -330,7 +333,7 @@ func onlyResultDiffers(old, now *berth.CheckDefinition) bool {
 func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
 	svc := h.services[w.def.ServiceID]
 	c := &localCheck{host: h, id: id, src: s, def: w.def, owner: ownerOf(svc), row: checkRow(h.cfg.Node, w.def, svc)}
-	c.counters = check.NewHysteresis(w.def)
+	c.counters, c.endsAt = check.NewHysteresis(w.def), w.end
 	var same *localCheck // old, unless that belonged to another owner
 	if old != nil && old.owner == c.owner {
 		same = old

@@ -14,6 +14,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/host/boot"
+	"berth/internal/host/hostclock"
 	"berth/internal/signal"
 )
 
@@ -67,6 +68,24 @@ func (c *localCheck) savedStatus() savedStatus {
 	return st
 }
 
+// date returns a monotonic time as the wall clock would show it, even if that was stepped since.
+func (h *host) date(t time.Time) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	return hostclock.Now(h.cfg.NodeID).Add(time.Until(t))
+}
+
+// makeMonotonic keeps later steps of the clock from moving the saved times.
+func (st *savedStatus) makeMonotonic(wall time.Time) {
+	if !st.Deadline.IsZero() {
+		st.Deadline = time.Now().Add(st.Deadline.Sub(wall))
+	}
+	if !st.Since.IsZero() {
+		st.Since = time.Now().Add(min(st.Since.Sub(wall), 0))
+	}
+}
+
 // openJournals opens both journals and loads what they have. Only New calls it.
 func (h *host) openJournals() (err error) {
 	if h.registrations, err = journal.Open(datadir.ServiceJournal.In(h.cfg.DataDir).Path, true, h.log); err != nil {
@@ -91,6 +110,7 @@ func (h *host) openJournals() (err error) {
 		if st.void = st.Boot.Differs(h.boot); st.void {
 			st.Status, st.Output = berth.StatusCritical, outputBooted
 		}
+		st.makeMonotonic(hostclock.Now(h.cfg.NodeID))
 		h.restored[id] = st
 	})
 	h.mu.Lock()
@@ -206,7 +226,9 @@ func (h *host) saveStatuses() {
 			h.statuses.Remove(id)
 			continue
 		}
-		if err := h.statuses.Set(id, c.savedStatus()); err != nil {
+		st := c.savedStatus()
+		st.Deadline, st.Since = h.date(st.Deadline), h.date(st.Since)
+		if err := h.statuses.Set(id, st); err != nil {
 			h.log.Error("check status cannot be saved", "check", id, "err", err)
 		}
 	}

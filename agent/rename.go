@@ -78,7 +78,7 @@ func (h *host) followContainers(docker *source, next map[string]*wantedService) 
 // another container takes its ID, the maintenance waits under the stable ID.
 func (h *host) moveDrains(c *idChanges) {
 	s := h.source(sourceMaintenance)
-	moved := map[string]berth.CheckDefinition{}
+	moved := map[string]*wantedCheck{}
 	for cid, w := range s.checks {
 		from, container := w.def.ServiceID, w.def.Container
 		if container == "" {
@@ -90,12 +90,12 @@ func (h *host) moveDrains(c *idChanges) {
 			h.park(to)
 		}
 		if to != "" {
-			moved[to] = *w.def
+			moved[to] = w
 			s.deleteCheck(cid)
 		}
 	}
-	for to, def := range moved {
-		h.setMaintenance(def, to)
+	for to, w := range moved {
+		h.setMaintenance(w, to)
 	}
 }
 
@@ -116,10 +116,11 @@ func (h *host) trimParked() {
 }
 
 // setMaintenance saves a copy of a maintenance check for another service.
-func (h *host) setMaintenance(def berth.CheckDefinition, serviceID string) {
+func (h *host) setMaintenance(w *wantedCheck, serviceID string) {
+	def := *w.def
 	def.ID, def.ServiceID = berth.ServiceMaintenancePrefix+serviceID, serviceID
 	_ = h.registrations.Set(keyMaintenance+def.ID, &def) // it was encoded before
-	h.source(sourceMaintenance).setCheck(def.ID, &wantedCheck{def: &def})
+	h.source(sourceMaintenance).setCheck(def.ID, &wantedCheck{def: &def, end: w.end})
 }
 
 // renamedCheck is the ID of a container's check, <kind>:<service ID>[:<number>], after its service ID has changed.

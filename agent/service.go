@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/agent/journal"
+	"berth/internal/host/hostclock"
 	"berth/internal/limits"
 	"berth/internal/signal"
 )
@@ -147,13 +148,15 @@ func (a *Agent) NodeMaintenance(ctx context.Context, m *berth.Maintenance) error
 
 func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what string, m *berth.Maintenance) error {
 	def.Passive, def.Type, def.Status = true, berth.CheckMaintenance, berth.StatusCritical
+	w := &wantedCheck{def: def}
 	if m != nil {
 		def.Notes, def.By = m.Reason, berth.AskedThrough(ctx).By
 		if m.Reason == "" {
 			def.Notes = "Maintenance mode is enabled for this " + what + ", but no reason was provided. This is a default message."
 		}
 		if m.For > 0 {
-			def.Until = time.Now().Add(m.For).UnixNano()
+			def.Until = hostclock.Now(a.host.cfg.NodeID).Add(m.For).UnixNano()
+			w.end = hostclock.Steady(time.Now()) + int64(m.For)
 		}
 	}
 	return a.change(ctx, "maintenance mode", func(h *host) error {
@@ -168,7 +171,7 @@ func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what s
 			if err := h.registrations.Set(keyMaintenance+def.ID, def); err != nil {
 				return err
 			}
-			s.setCheck(def.ID, &wantedCheck{def: def})
+			s.setCheck(def.ID, w)
 		} else {
 			s.deleteCheck(def.ID)
 		}
@@ -181,6 +184,27 @@ func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what s
 // maintenanceLook is how often the clock is read during a maintenance with an end: somebody may set the clock.
 const maintenanceLook = time.Minute
 
+// timeLeft is for a maintenance with an end. Only one from before a restart goes by the wall clock.
+func (h *host) timeLeft(w *wantedCheck) time.Duration {
+	if w.end != 0 {
+		return time.Duration(w.end - hostclock.Steady(time.Now()))
+	}
+	return time.Duration(w.def.Until - hostclock.Now(h.cfg.NodeID).UnixNano())
+}
+
+// redate corrects the saved and published end of a maintenance after a step of the clock.
+func (h *host) redate(w *wantedCheck) {
+	def := *w.def
+	def.Until = hostclock.Now(h.cfg.NodeID).Add(h.timeLeft(w)).UnixNano()
+	if time.Duration(def.Until-w.def.Until).Abs() < time.Second {
+		return
+	}
+	_ = h.registrations.Set(keyMaintenance+def.ID, &def) // it was encoded before
+	h.source(sourceMaintenance).setCheck(def.ID, &wantedCheck{def: &def, end: w.end})
+	h.refreshCheck(def.ID)
+	signal.Wake(h.flush)
+}
+
 // endInTime ends a maintenance whose time is over. Otherwise it looks again later. The caller does not hold the mutex.
 func (c *localCheck) endInTime() {
 	h := c.host
@@ -189,8 +213,10 @@ func (c *localCheck) endInTime() {
 	if !c.isCurrent() {
 		return
 	}
-	if left := time.Until(time.Unix(0, c.def.Until)); left > 0 {
+	w := &wantedCheck{def: c.def, end: c.endsAt}
+	if left := h.timeLeft(w); left > 0 {
 		c.end.Reset(min(left, maintenanceLook))
+		h.redate(w)
 		return
 	}
 	c.src.deleteCheck(c.id)

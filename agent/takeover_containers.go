@@ -76,7 +76,7 @@ func (h *host) retire(id string, next *wantedService) {
 	if w := maintenance.checks[berth.ServiceMaintenancePrefix+id]; w != nil && next != nil {
 		def := *w.def
 		def.Container = next.container()
-		h.setMaintenance(def, next.def.ID)
+		h.setMaintenance(&wantedCheck{def: &def, end: w.end}, next.def.ID)
 		h.refreshCheck(berth.ServiceMaintenancePrefix + next.def.ID)
 	}
 	h.dropService(id)
