@@ -78,7 +78,7 @@ type Config struct {
 	HealthStarting string `key:"health_starting" rflag:"health-starting" default:"critical" valid:"critical warning passing" doc:"status while Docker says starting: critical, warning or passing"`
 
 	Resync           time.Duration `key:"resync" rflag:"resync" unit:"s" default:"30s" doc:"how often all containers are listed; a number is seconds"`
-	FullInspect      time.Duration `key:"full_inspect" rflag:"full-inspect" unit:"s" default:"5m" doc:"how often every container is inspected"`
+	FullInspect      time.Duration `key:"full_inspect" rflag:"full-inspect" unit:"s" default:"5m" doc:"how often every running container is inspected"`
 	Deregister       string        `key:"deregister" rflag:"deregister" default:"always" valid:"always on-success never" doc:"when a container exits: always, on-success or never"`
 	DeregisterOnStop *bool         `key:"deregister_on_stop" rflag:"deregister-on-stop" default:"true" doc:"mark the instance critical at the stop signal, before exit"`
 	Drain            time.Duration `key:"drain" rflag:"drain" unit:"s" initial:"0s" doc:"minimum time a stopping instance stays registered as critical"`

@@ -126,9 +126,9 @@ type JoinConfig struct {
 // RaftConfig tunes raft.
 type RaftConfig struct {
 	Multiplier        int           `key:"performance.raft_multiplier" default:"1" valid:"1..10" doc:"scales raft's timeouts, 1 to 10; with 1 an election takes about 2 s"`
-	SnapshotThreshold uint64        `key:"raft_snapshot_threshold" default:"16384" valid:"1.." reload:"yes" doc:"log entries between snapshots; fewer large ones unless this is set"`
-	SnapshotInterval  time.Duration `key:"raft_snapshot_interval" default:"30s" valid:">0" reload:"yes" doc:"interval between checks for a due snapshot"`
-	TrailingLogs      uint64        `key:"raft_trailing_logs" default:"10240" valid:"0.." reload:"yes" doc:"log entries kept after a snapshot; fewer large ones unless this is set"`
+	SnapshotThreshold uint64        `key:"raft_snapshot_threshold" default:"16384" valid:"1.." reload:"yes" unset:"16384, or fewer large ones" doc:"log entries between snapshots"`
+	SnapshotInterval  time.Duration `key:"raft_snapshot_interval" default:"30s" valid:">0" reload:"yes" unset:"30s, and after each full log file" doc:"interval between checks for a due snapshot"`
+	TrailingLogs      uint64        `key:"raft_trailing_logs" default:"10240" valid:"0.." reload:"yes" unset:"10240, or fewer large ones" doc:"log entries kept after a snapshot"`
 	NoPreVote         bool          `key:"raft_prevote_disabled" doc:"disable raft's pre-vote"`
 	SegmentBytes      int           `default:"67108864"` // size of a file of the log
 	TrailingBytes     int64         `default:"67108864"` // of the log's full files, beyond which the oldest are removed early
