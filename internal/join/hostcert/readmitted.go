@@ -3,7 +3,7 @@ package hostcert
 import "slices"
 
 // Adopt replaces the roster by a later one. That may come from the other side of a recovery, and list hosts which this side
-// has removed meanwhile: a server keeps those in Readmitted, until a roster has them revoked again.
+// has removed meanwhile: a server keeps those in Readmitted, until a roster has them revoked again, and has new keys.
 func (c *Credentials) Adopt(next *Roster) {
 	removed := slices.Clone(c.Readmitted)
 	if old := c.Roster; old != nil && old.ID == next.ID && old.AuthorityKey != nil {
@@ -17,6 +17,7 @@ func (c *Credentials) Adopt(next *Roster) {
 	}
 	c.Roster, c.Readmitted = next, slices.DeleteFunc(removed, func(key PublicKey) bool {
 		_, listed := next.WithKey(key)
-		return !listed
+		h, _ := find(next.Revoked, func(h Host) bool { return h.Key == key })
+		return !listed && !slices.ContainsFunc(next.Removing, func(id Identity) bool { return h.Is(id.Datacenter, id.Node) })
 	})
 }

@@ -217,7 +217,7 @@ func (s *Server) listSelf(ctx context.Context) error {
 }
 
 // removeReadmitted repeats the removals that the roster from the other side of a recovery lacks. Those hosts are out of
-// raft already, so new keys may follow at once. If that fails, doctor reports an unfinished removal.
+// raft already, so new keys may follow at once. That is repeated if it fails, also after a restart.
 func (s *Server) removeReadmitted(ctx context.Context) error {
 	t := s.cfg.Credentials.Trust()
 	if t == nil || len(t.Readmitted) == 0 {
