@@ -31,14 +31,17 @@ type Update struct {
 
 // Batch has the newest unwritten coordinate of each node.
 type Batch struct {
-	began   time.Time
 	updates map[[2]string]berth.NodeCoordinate // by node and segment
 	ordered bool                               // a caller of the API has asked for a write
+
+	// wrongFor is the integral of the error over time, up to checked. So a brief outlier is seldom what gets stored.
+	wrongFor float64
+	checked  time.Time
 }
 
 // NewBatch returns the empty batch that follows a write.
 func NewBatch() *Batch {
-	return &Batch{began: time.Now(), updates: map[[2]string]berth.NodeCoordinate{}}
+	return &Batch{checked: time.Now(), updates: map[[2]string]berth.NodeCoordinate{}}
 }
 
 // Add replaces the node's earlier update.
@@ -54,18 +57,23 @@ func (b *Batch) Due(stored func(node string) *berth.Coordinate) []berth.NodeCoor
 	if b.ordered {
 		return all
 	}
-	age := time.Since(b.began)
-	for _, from := range all {
-		to := all[rand.N(len(all))] // all pairs would be too many, and the next call takes others
+	// All pairs would be too many, so each call takes other neighbours.
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	worst := 0.0
+	for i, from := range all {
+		to := all[(i+1)%len(all)]
 		was, ok := gossip.Distance(stored(from.Node), stored(to.Node))
 		if !ok {
 			return all
 		}
-		is, _ := gossip.Distance(from.Coord, to.Coord)
-		wrongBy := float64((is - was).Abs()) / float64(min(is, was)+jitter)
-		if from.Node != to.Node && wrongBy*float64(age) >= float64(patience) {
-			return all
+		if is, _ := gossip.Distance(from.Coord, to.Coord); from.Node != to.Node {
+			worst = max(worst, float64((is-was).Abs())/float64(min(is, was)+jitter))
 		}
 	}
-	return nil
+	b.wrongFor += worst * float64(time.Since(b.checked))
+	b.checked = time.Now()
+	if b.wrongFor < float64(patience) {
+		return nil
+	}
+	return all
 }

@@ -28,7 +28,10 @@ func TestBatch_WaitsTheLongerTheLessDistancesHaveChanged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b, began := NewBatch(), time.Now()
+				b := NewBatch()
+				time.Sleep(time.Hour) // which does not count, since nothing was wrong
+				testutil.Equal(t, len(b.Due(nil)), 0)
+				began := time.Now()
 				for node, ms := range tc.now {
 					b.Add(Update{berth.NodeCoordinate{Node: node, Coord: at(ms)}, !tc.byAPI})
 				}
