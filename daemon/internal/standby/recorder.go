@@ -11,6 +11,7 @@ import (
 	"berth/dnsproxy"
 	"berth/internal/datadir"
 	"berth/internal/domains"
+	"berth/internal/flap"
 	"berth/internal/signal"
 	"berth/internal/text/servicename"
 )
@@ -36,6 +37,11 @@ type Recorder struct {
 
 	saved Rules
 	index uint64
+
+	seen      Rules // at the last look
+	changes   flap.Detector
+	flapping  bool
+	restUntil time.Time // see canWait
 }
 
 // Run saves each change until ctx ends, and a last time then.
@@ -47,17 +53,21 @@ func (r *Recorder) Run(ctx context.Context) error {
 	next := r.Rules()
 	tick := time.NewTicker(recordEvery)
 	defer tick.Stop()
-	for last := false; ; {
+	for last, routine := false, false; ; {
 		next.Addrs = r.Link.Names()
 		r.addNames(&next)
-		r.save(next)
+		if !routine || !r.canWait(next) {
+			r.save(next)
+		}
 		if last {
 			return nil
 		}
+		routine = false
 		select {
 		case <-ctx.Done():
 			last = true
 		case <-tick.C:
+			routine = true
 		case <-r.DomainsChanged:
 		case <-r.Link.Connected():
 			r.saved.Version = 0 // an uninstall has removed the file meanwhile
@@ -112,6 +122,29 @@ func SavedHosts(file datadir.File) (all, fromLabels []string) {
 	return rules.Hosts, rules.LabelHosts
 }
 
+// canWait reports whether next has only lost names, while names keep coming and going as in a crash loop. A name that stays
+// too long does little harm: without an agent, it gets SERVFAIL and is not forwarded.
+func (r *Recorder) canWait(next Rules) bool {
+	if !reflect.DeepEqual(next, r.seen) {
+		r.seen, r.flapping = next, r.changes.Changed("rules")
+	}
+	if !r.flapping || time.Now().After(r.restUntil) {
+		return false
+	}
+	old := r.saved
+	gained := hasMore(next.Services, old.Services) || hasMore(next.Hosts, old.Hosts) || hasMore(next.LabelHosts, old.LabelHosts)
+	next.Services, next.Hosts, next.LabelHosts = old.Services, old.Hosts, old.LabelHosts
+	return !gained && reflect.DeepEqual(next, old)
+}
+
+func hasMore(names, than []string) bool {
+	than = slices.Sorted(slices.Values(than))
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, found := slices.BinarySearch(than, name)
+		return !found
+	})
+}
+
 func (r *Recorder) save(next Rules) {
 	if reflect.DeepEqual(next, r.saved) {
 		return
@@ -120,5 +153,5 @@ func (r *Recorder) save(next Rules) {
 		r.Log.Debug("the standby's rules cannot be saved, trying again", "err", err) // a full disk is reported as such
 		return
 	}
-	r.saved = next
+	r.saved, r.restUntil = next, time.Now().Add(2*flap.Calm)
 }
