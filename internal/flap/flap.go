@@ -20,6 +20,7 @@ type Detector struct {
 type series struct {
 	changes int
 	last    time.Time
+	longest time.Duration // pause
 }
 
 // Changed counts a change, and reports whether the key flaps. A full Detector starts again, so it errs towards false.
@@ -29,9 +30,16 @@ func (d *Detector) Changed(key string) (flaps bool) {
 		d.series = map[string]series{}
 	}
 	now := time.Now()
-	if now.Sub(s.last) >= Calm {
-		s.changes = 0
+	pause := now.Sub(s.last)
+	if pause >= Calm {
+		s, pause = series{}, 0
 	}
-	d.series[key] = series{min(s.changes+1, Changes), now}
+	d.series[key] = series{min(s.changes+1, Changes), now, max(s.longest, pause)}
 	return s.changes == Changes
+}
+
+// Settles returns when the key has probably stopped flapping, if it does not change again: after twice its longest pause.
+func (d *Detector) Settles(key string) time.Time {
+	s := d.series[key]
+	return s.last.Add(min(2*s.longest+time.Second, Calm))
 }

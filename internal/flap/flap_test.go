@@ -29,7 +29,7 @@ func TestDetector_CountsEachKeyUntilItIsCalm(t *testing.T) {
 }
 
 func TestLog_SummarizesAndEndsWithTheLastState(t *testing.T) {
-	for _, end := range []func(*Log){(*Log).Flush, func(*Log) { time.Sleep(2 * Calm) }} {
+	for _, end := range []func(*Log){(*Log).Flush, func(*Log) { time.Sleep(10 * time.Second) }} {
 		synctest.Test(t, func(t *testing.T) {
 			var out strings.Builder
 			l := &Log{Logger: slog.New(slog.NewTextHandler(&out, nil))}
@@ -46,6 +46,8 @@ func TestLog_SummarizesAndEndsWithTheLastState(t *testing.T) {
 					t.Errorf("got %s, want %s", got, want)
 				}
 			}
+			time.Sleep(Calm)
+			synctest.Wait()
 			testutil.Equal(t, len(l.held), 0)
 		})
 	}

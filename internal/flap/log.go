@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Log logs changes at the level info. Of a key that flaps, it logs only the latest change of each period of Calm, with the
-// number of changes. The level debug has them all. A Log is safe for concurrent use.
+// Log logs changes at the level info. Of a key that flaps, it logs only the latest change of each period, with the number
+// of changes. A period ends after Calm, or when the key settles. The level debug has all changes.
+// A Log is safe for concurrent use.
 type Log struct {
 	Logger *slog.Logger
 
@@ -21,6 +22,7 @@ type line struct {
 	message string
 	args    []any
 	changes int
+	began   time.Time
 	due     *time.Timer
 }
 
@@ -33,6 +35,7 @@ func (l *Log) Changed(key, message string, args ...any) {
 	case held != nil:
 		held.message, held.args = message, args
 		held.changes++
+		held.due.Reset(min(Calm-time.Since(held.began), time.Until(l.detector.Settles(key))))
 		l.Logger.Debug(message, args...)
 	case flaps:
 		l.Logger.Info(message, append(args, "flapping", "further changes are summarized every "+Calm.String())...)
@@ -47,7 +50,7 @@ func (l *Log) hold(key string) {
 	if l.held == nil {
 		l.held = map[string]*line{}
 	}
-	l.held[key] = &line{due: time.AfterFunc(Calm, func() {
+	l.held[key] = &line{began: time.Now(), due: time.AfterFunc(Calm, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.summarize(key) {

@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/store/state"
 )
 
@@ -11,13 +14,26 @@ import (
 // So the disk keeps a flapping instance at its worst, and no restart brings back what a host has withdrawn.
 // The caller holds the mutex.
 func (s *saver) canWait(frame *deltas) bool {
-	wait := s.saved != nil && len(frame.Queries) == 0
+	wait := s.saved != nil && len(frame.Queries) == 0 && len(frame.Deltas) > 0
 	for i := range frame.Deltas {
 		d := &frame.Deltas[i]
 		flaps := s.flaps.Changed(d.Key())
 		wait = wait && flaps && !mayWithdraw(s.saved, d)
 	}
 	return wait
+}
+
+// postpone has the frame saved as soon as any waiting row has stopped flapping.
+func (s *saver) postpone(frame *deltas) {
+	for i := range frame.Deltas {
+		key := frame.Deltas[i].Key()
+		s.waiting[key] = s.flaps.Settles(key)
+	}
+	if s.later != nil {
+		s.later.Stop()
+	}
+	first := slices.MinFunc(slices.Collect(maps.Values(s.waiting)), time.Time.Compare)
+	s.later = time.AfterFunc(time.Until(first), func() { signal.Wake(s.wake) })
 }
 
 // mayWithdraw reports whether DNS could return something from the saved state that it must not return after a change.

@@ -60,10 +60,22 @@ func TestSaver_RestsWhileAnInstanceFlaps(t *testing.T) {
 			for i := range 101 {
 				testutil.Equal(t, f.set("web", []severity{passing, bad}[i%2]), i < flap.Changes)
 			}
-			time.Sleep(flapDelay)
+			time.Sleep(7 * time.Second)
 			f.startsAt(f.server.Index())
 		})
 	}
+}
+
+func TestSaver_SavesARecoveryWhileAnotherInstanceFlaps(t *testing.T) {
+	whileSaving(t, func(t *testing.T, f *followed) {
+		for i := range 27 {
+			to := []severity{passing, failed}[i%2]
+			if f.set("db", to); i <= 20 {
+				f.set("web", to)
+			}
+		}
+		testutil.Equal(t, stateOf(reopen(f.file).State(), "web"), passing)
+	})
 }
 
 func TestSaver_NeverLeavesAnInstanceHealthierThanItIs(t *testing.T) {

@@ -20,8 +20,7 @@ const (
 	saveDelay    = 100 * time.Millisecond // readers that a change wakes go first
 	savePauseMin = 150 * time.Millisecond
 	savePauseMax = 30 * time.Second
-	saveRate     = 512 << 10        // bytes per second
-	flapDelay    = 10 * time.Minute // for changes that can wait
+	saveRate     = 512 << 10 // bytes per second
 
 	// The journal may grow to the size of the file, or to this if it is more.
 	minJournalSize = 1 << 20
@@ -46,13 +45,14 @@ type saver struct {
 	room    int        // bytes that the journal can still take
 	whole   bool       // the journal cannot lead to latest, so the file must be written
 
-	saved *state.Reader // what the disk has, or is being given; nil before the first write
-	flaps flap.Detector
-	later *time.Timer // wakes run for the changes that can wait; nil: there are none
+	saved   *state.Reader // what the disk has, or is being given; nil before the first write
+	flaps   flap.Detector
+	waiting map[string]time.Time // when each flapping row in entries settles
+	later   *time.Timer          // wakes run at the first of those times
 }
 
 func newSaver(file string, log *slog.Logger) *saver {
-	return &saver{file: file, log: log, wake: make(chan struct{}, 1)}
+	return &saver{file: file, log: log, wake: make(chan struct{}, 1), waiting: map[string]time.Time{}}
 }
 
 // changed has v saved, which a deltas frame with this payload has made of the version before. It does
@@ -72,8 +72,8 @@ func (s *saver) changed(v *version, frame *deltas, payload []byte) {
 	}
 	if s.whole || !s.canWait(frame) {
 		signal.Wake(s.wake)
-	} else if s.later == nil {
-		s.later = time.AfterFunc(flapDelay, func() { signal.Wake(s.wake) })
+	} else {
+		s.postpone(frame)
 	}
 }
 
@@ -121,10 +121,7 @@ func (s *saver) save() time.Duration {
 	if v != nil {
 		s.saved = v.state
 	}
-	if s.later != nil {
-		s.later.Stop()
-		s.later = nil
-	}
+	clear(s.waiting)
 	if whole {
 		s.latest, s.room = nil, minJournalSize
 	}
