@@ -88,21 +88,54 @@ func TestTrim_WaitsForASlowFollowerAndNotForADeadOne(t *testing.T) {
 		c, lead := trimmed(t, 3, store.RaftConfig{})
 		slow := (lead + 1) % 3
 		c.Kill(slow)
-		overwrite(t, c.Nodes[lead], "k", 40)
-		requireLogFiles(t, c, lead, 2, 3)
+		for i := range 40 {
+			overwrite(t, c.Nodes[lead], strconv.Itoa(i%11), 1)
+		}
+		requireLogFiles(t, c, lead, 4, 5)
 
-		// Four files are written while one message is on its way.
-		c.Impair(c.Nodes[slow], c.Nodes[lead], memnet.Link{Delay: 330 * time.Millisecond})
+		// Five files are written while one message is on its way.
+		c.Impair(c.Nodes[slow], c.Nodes[lead], memnet.Link{Delay: 450 * time.Millisecond})
 		c.Start(slow)
 		behind := raftStat(t, c.Nodes[lead], "last_log_index")
-		overwrite(t, c.Nodes[lead], "k", 400)
+		overwrite(t, c.Nodes[lead], "0", 400)
 		// A follower that gets one snapshot after another learns of no commit.
 		if index := raftStat(t, c.Nodes[slow], "commit_index"); index < behind+200 {
 			t.Errorf("the follower has committed up to %d of %d", index, behind+400)
 		}
 		time.Sleep(25 * time.Second)
 		for i := range c.Nodes {
-			requireLogFiles(t, c, i, 1, 2)
+			requireLogFiles(t, c, i, 1, 4)
 		}
+	})
+}
+
+func TestTrim_KeepsNoLongLogForAFollowerOfASmallState(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c, lead := trimmed(t, 3, store.RaftConfig{})
+		slow := c.Nodes[(lead+1)%3]
+		c.Impair(slow, c.Nodes[lead], memnet.Link{Delay: time.Second})
+		for range 20 {
+			overwrite(t, c.Nodes[lead], "k", 10)
+			requireLogFiles(t, c, lead, 2, 4)
+		}
+		written := raftStat(t, c.Nodes[lead], "last_log_index")
+		time.Sleep(15 * time.Second)
+		testutil.Equal(t, raftStat(t, slow, "applied_index") >= written, true)
+	})
+}
+
+func TestTrim_AReloadEndsALongInterval(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c, _ := trimmed(t, 1, store.RaftConfig{SnapshotInterval: time.Hour, SnapshotThreshold: 16384, TrailingLogs: 10240})
+		overwrite(t, c.Nodes[0], "k", 20)
+		next := c.Config(0).Raft
+		next.SnapshotInterval = 30 * time.Second
+		apply, err := c.Nodes[0].PrepareReload(store.Limits{}, next)
+		testutil.NoError(t, err)
+		apply()
+		time.Sleep(time.Second)
+		requireLogFiles(t, c, 0, 2, 2)
 	})
 }

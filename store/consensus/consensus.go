@@ -133,6 +133,7 @@ type Log struct {
 func Open(o Options) (*Log, error) {
 	l := &Log{opt: o, log: newLibLogger(o.Logger, "raft"), notify: make(chan bool, 16), stopped: make(chan struct{})}
 	l.batch, l.requests = newBatcher(l), make(chan raft.RPC)
+	l.tuning.changed = make(chan struct{}, 1)
 	if o.Dir == "" {
 		mem := raft.NewInmemStore()
 		l.logs, l.stable, l.snaps = mem, mem, raft.NewInmemSnapshotStore()

@@ -7,12 +7,16 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"berth/internal/signal"
 )
 
 // tuning has the options that a reload has changed.
 type tuning struct {
 	mu  sync.Mutex // guards set, and that raft is set
 	set *Settings
+
+	changed chan struct{} // has one slot
 }
 
 // Tune sets when raft makes snapshots and how much of the log it keeps after one. Before Start it only stores the options.
@@ -20,6 +24,7 @@ func (l *Log) Tune(c Settings) {
 	l.tuning.mu.Lock()
 	defer l.tuning.mu.Unlock()
 	l.tuning.set = &c
+	signal.Wake(l.tuning.changed)
 	l.tuned()
 }
 

@@ -18,6 +18,10 @@ import (
 // trimAgain is the pause while something keeps the log above its limit.
 const trimAgain = 10 * time.Second
 
+// backlogFactor times the snapshot's size is the most log that is kept for a follower. Beyond that, a new snapshot is the
+// quicker way for it.
+const backlogFactor = 8
+
 // keepTrimmed trims the log at the start, and whenever its list of files has changed, until ctx ends.
 func (l *Log) keepTrimmed(ctx context.Context) {
 	retry := backoff.Backoff{Min: trimAgain, Max: 10 * time.Minute}
@@ -31,7 +35,7 @@ func (l *Log) keepTrimmed(ctx context.Context) {
 			_ = backoff.SleepOr(ctx, retry.Next(), l.disk.rec.filesChanged)
 			continue
 		case settings.HasInterval:
-			_ = backoff.Sleep(ctx, settings.SnapshotInterval)
+			_ = backoff.SleepOr(ctx, settings.SnapshotInterval, l.tuning.changed)
 		case done:
 			signal.Await(ctx, l.disk.rec.filesChanged)
 		default:
@@ -43,11 +47,21 @@ func (l *Log) keepTrimmed(ctx context.Context) {
 
 // trim removes the files that exceed TrailingBytes, after a snapshot if need be. It reports whether all of them are gone.
 func (l *Log) trim(ctx context.Context, s Settings) (done bool, err error) {
-	r, excess := l.raft.Load(), l.disk.excess(s.TrailingBytes)
-	if r == nil || excess == 0 {
-		return excess == 0, nil
+	var stateSize int64
+	if all, _ := l.snaps.List(); len(all) > 0 {
+		stateSize = all[0].Size
 	}
-	keepFrom := min(excess+1, l.neededFrom())
+	// The log may be as large as the state, so that snapshots never cost more writes than the log does.
+	r, excess := l.raft.Load(), l.disk.excess(max(s.TrailingBytes, stateSize))
+	if excess == 0 || s.TrailingBytes == 0 {
+		return true, nil
+	}
+	if r == nil {
+		return false, nil
+	}
+	backlogFrom := l.disk.excess(backlogFactor*stateSize) + 1
+	needed := func() uint64 { return max(l.neededFrom(), backlogFrom) }
+	keepFrom := min(excess+1, needed())
 	if last := r.LastIndex(); s.HasTrailingLogs {
 		keepFrom = min(keepFrom, last-min(last, s.TrailingLogs))
 	}
@@ -56,7 +70,7 @@ func (l *Log) trim(ctx context.Context, s Settings) (done bool, err error) {
 			return false, err
 		}
 	}
-	upTo := l.disk.lastFileBefore(min(keepFrom, l.disk.snaps.newestIndex(), l.neededFrom()))
+	upTo := l.disk.lastFileBefore(min(keepFrom, l.disk.snaps.newestIndex(), needed()))
 	if upTo > 0 { // not by storage.DeleteRange, which could take this for the end of a log that raft has just emptied
 		l.cache.forget(1, upTo)
 		err = l.disk.write(func(w *wal.WAL) error { return w.DeleteRange(1, upTo) })
@@ -76,17 +90,10 @@ func (l *Log) snapshot(ctx context.Context) error {
 	}
 }
 
-// excess returns the last index of the files that lie before the newest keep bytes of full files, or 0. The log may also be as
-// large as the snapshot, so that snapshots never cost more writes than the log does.
+// excess returns the last index of the files that lie before the newest keep bytes of full files, or 0.
 func (d *storage) excess(keep int64) uint64 {
 	f, _ := d.rec.now()
-	if keep == 0 || len(f.Log.Segments) == 0 {
-		return 0
-	}
-	if all, _ := d.snaps.List(); len(all) > 0 {
-		keep = max(keep, all[0].Size)
-	}
-	for _, file := range slices.Backward(f.Log.Segments[:len(f.Log.Segments)-1]) {
+	for _, file := range slices.Backward(f.Log.Segments[:max(0, len(f.Log.Segments)-1)]) {
 		if keep <= 0 {
 			return file.MaxIndex
 		}
