@@ -60,11 +60,7 @@ func (s *server) writeCoordinates(ctx context.Context) error {
 				batch.Add(update)
 			}
 		}
-		due := batch.Due(reads.StoredCoordinates(catalog))
-		if len(due) == 0 {
-			continue
-		}
-		batch = coordinates.NewBatch()
+		due := batch.TakeDue(reads.StoredCoordinates(catalog))
 		for updates := range slices.Chunk(due, coordinateBatch) {
 			if _, err := s.propose(ctx, &command.Coordinates{Updates: updates}); err != nil && ctx.Err() == nil {
 				s.log.Debug("write network coordinates", "err", err)

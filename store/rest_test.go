@@ -36,7 +36,7 @@ func TestRest_IdleServersWriteSeldomAndStillKnowDistances(t *testing.T) {
 		time.Sleep(time.Minute)
 		requireRTT(far, 0, 10*time.Millisecond)
 
-		time.Sleep(time.Minute)
+		time.Sleep(150 * time.Second)
 		before := raftStat(t, leader, "last_log_index")
 		time.Sleep(8 * time.Minute)
 		if n := raftStat(t, leader, "last_log_index") - before; n > 4 {

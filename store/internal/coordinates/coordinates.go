@@ -18,6 +18,8 @@ const (
 	// patience is how long a stored round-trip time may be wrong by a factor of two. The wait is inversely
 	// proportional to the error: a tenth of it for a factor of eleven, and ten times as much for 10 %.
 	patience = 10 * time.Minute
+	// converging is how long all reports are written after a node's first one, which rests on few measurements.
+	converging = 90 * time.Second
 	// jitter is added to round-trip times before they are compared, since those of a LAN vary severalfold.
 	jitter = time.Millisecond
 )
@@ -33,13 +35,14 @@ type Update struct {
 type Batch struct {
 	updates map[[2]string]berth.NodeCoordinate // by node and segment
 	ordered bool                               // a caller of the API has asked for a write
+	newNode time.Time                          // when a node last lacked a stored coordinate
 
 	// wrongFor is the integral of the error over time, up to checked. So a brief outlier is seldom what gets stored.
 	wrongFor float64
 	checked  time.Time
 }
 
-// NewBatch returns the empty batch that follows a write.
+// NewBatch returns an empty batch.
 func NewBatch() *Batch {
 	return &Batch{checked: time.Now(), updates: map[[2]string]berth.NodeCoordinate{}}
 }
@@ -50,13 +53,10 @@ func (b *Batch) Add(u Update) {
 	b.ordered = b.ordered || !u.Measured
 }
 
-// Due returns all coordinates if they should be written now, and otherwise none. stored returns a node's
+// TakeDue empties the batch if it should be written now, and otherwise returns nothing. stored returns a node's
 // coordinate in the catalog, or nil.
-func (b *Batch) Due(stored func(node string) *berth.Coordinate) []berth.NodeCoordinate {
+func (b *Batch) TakeDue(stored func(node string) *berth.Coordinate) []berth.NodeCoordinate {
 	all := slices.Collect(maps.Values(b.updates))
-	if b.ordered {
-		return all
-	}
 	// All pairs would be too many, so each call takes other neighbours.
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	worst := 0.0
@@ -64,7 +64,7 @@ func (b *Batch) Due(stored func(node string) *berth.Coordinate) []berth.NodeCoor
 		to := all[(i+1)%len(all)]
 		was, ok := gossip.Distance(stored(from.Node), stored(to.Node))
 		if !ok {
-			return all
+			b.newNode = time.Now()
 		}
 		if is, _ := gossip.Distance(from.Coord, to.Coord); from.Node != to.Node {
 			worst = max(worst, float64((is-was).Abs())/float64(min(is, was)+jitter))
@@ -72,8 +72,10 @@ func (b *Batch) Due(stored func(node string) *berth.Coordinate) []berth.NodeCoor
 	}
 	b.wrongFor += worst * float64(time.Since(b.checked))
 	b.checked = time.Now()
-	if b.wrongFor < float64(patience) {
+	if !b.ordered && time.Since(b.newNode) >= converging && b.wrongFor < float64(patience) {
 		return nil
 	}
+	clear(b.updates)
+	b.ordered, b.wrongFor = false, 0
 	return all
 }

@@ -30,13 +30,13 @@ func TestBatch_WaitsTheLongerTheLessDistancesHaveChanged(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := NewBatch()
 				time.Sleep(time.Hour) // which does not count, since nothing was wrong
-				testutil.Equal(t, len(b.Due(nil)), 0)
+				testutil.Equal(t, len(b.TakeDue(nil)), 0)
 				began := time.Now()
 				for node, ms := range tc.now {
 					b.Add(Update{berth.NodeCoordinate{Node: node, Coord: at(ms)}, !tc.byAPI})
 				}
 				for ; time.Since(began) < never; time.Sleep(time.Second) {
-					if due := b.Due(func(node string) *berth.Coordinate { return stored[node] }); due != nil {
+					if due := b.TakeDue(func(node string) *berth.Coordinate { return stored[node] }); due != nil {
 						testutil.Equal(t, len(due), len(tc.now))
 						break
 					}
@@ -45,4 +45,17 @@ func TestBatch_WaitsTheLongerTheLessDistancesHaveChanged(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBatch_FollowsANewNodeWhileItConverges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, now := NewBatch(), &berth.Coordinate{Vec: []float64{1}}
+		var stored *berth.Coordinate
+		for _, want := range []int{1, 1, 1, 0, 0} {
+			b.Add(Update{berth.NodeCoordinate{Node: "a", Coord: now}, true})
+			testutil.Equal(t, len(b.TakeDue(func(string) *berth.Coordinate { return stored })), want)
+			stored = now
+			time.Sleep(converging / 3)
+		}
+	})
 }
