@@ -47,6 +47,14 @@ func (c *engineClock) steady(stamp time.Time) time.Time {
 	return t
 }
 
+// datable replaces a result of steady whose age is not known by now, so that it can be shown.
+func datable(t, now time.Time) time.Time {
+	if now.Sub(t) > longAgo/4 {
+		return now
+	}
+	return t
+}
+
 func (c *engineClock) inFuture(stamp time.Time) bool {
 	return stamp.Sub(c.stamp(time.Now())) > 3*clockSlack
 }

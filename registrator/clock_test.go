@@ -2,6 +2,7 @@ package registrator_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,6 +78,9 @@ func TestClockStep_CrashesAreCountedAndClosed(t *testing.T) {
 		h.web("pay-2", "1002", func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "pay" })
 		h.pass(9 * time.Minute)
 		testutil.Equal(t, h.crashes(), "again [again] exited with code 1 x2 running")
+		if crash := h.reg.Crashes()[0]; strings.HasSuffix(t.Name(), "restart_false") { // else the agent has missed the step
+			testutil.Equal(t, crash.Last.Sub(crash.Since).Round(time.Hour), time.Duration(0))
+		}
 		h.pass(2 * time.Minute)
 		testutil.Equal(t, h.crashes(), "")
 	})

@@ -119,7 +119,6 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 // runEnd is the end of one run of a container.
 type runEnd struct {
 	at        time.Time
-	stamp     time.Time // as the engine shows it
 	code      int
 	oom       bool
 	witnessed bool // a request to stop would have been seen
@@ -129,13 +128,13 @@ type runEnd struct {
 // cannot come any more.
 func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) {
 	e, finished := &rec.ending, c.state.finished
-	end := runEnd{at: finished, stamp: c.stamps.finished, code: c.state.exitCode}
+	end := runEnd{at: finished, code: c.state.exitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
 	_, wasUnseen := rec.phase.(*unseen)
 	wasRegistered := (len(rec.defs) > 0 || len(rec.lastDefs) > 0) && !rec.stopped()
 	switch ev := e.die; {
 	case ev != nil:
-		e.die, end.at, end.stamp = nil, ev.at, time.Unix(0, ev.stamp)
+		e.die, end.at = nil, ev.at
 		end.witnessed = !ev.podman // Podman has no event for a stop signal
 		if code, ok := ev.exitCode(); ok && !c.shadows("exitCode", "containerExitCode") {
 			end.code = code
@@ -176,7 +175,7 @@ const exitKilled = 137
 func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) {
 	crash := problems.Crash{
 		ContainerID: rec.id, Container: c.Name, AutoRemove: c.autoRemove,
-		ExitCode: end.code, OOM: end.oom, Since: end.stamp.UTC(), Last: end.at, Count: 1,
+		ExitCode: end.code, OOM: end.oom, Since: datable(end.at, now), Last: end.at, Count: 1,
 		Services: s.servicesOf(rec, c),
 	}
 	if old := s.crashes[rec.id]; old != nil {
@@ -280,7 +279,7 @@ func (s *state) stampedCrashes() []problems.Crash {
 	all := s.sortedCrashes()
 	if !s.connectedAt.IsZero() {
 		for i := range all {
-			all[i].Last = s.clock.stamp(all[i].Last)
+			all[i].Since, all[i].Last = s.clock.stamp(all[i].Since), s.clock.stamp(all[i].Last)
 		}
 	}
 	return all

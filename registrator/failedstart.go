@@ -74,7 +74,7 @@ func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
 	if crash == nil {
 		crash = &problems.Crash{
 			ContainerID: rec.id, Container: c.Name, ExitCode: c.state.exitCode, Count: 1,
-			Since: now.UTC(), Last: c.created, Services: s.servicesOf(rec, c),
+			Since: now, Last: c.created, Services: s.servicesOf(rec, c),
 		}
 		if c.state.finished.After(c.created) {
 			crash.Last = c.state.finished

@@ -48,7 +48,7 @@ func (s *state) noteSetback(rec *record, now time.Time) {
 
 func (s *state) endSetbacks(rec *record) {
 	if rec.unstable() {
-		s.log.Info("container has settled", "container", labels.ShortID(rec.id), "name", rec.name,
+		s.log.Info("container's series of failures has ended", "container", labels.ShortID(rec.id), "name", rec.name,
 			"failures", rec.setbacks, "state", rec.last.state.text(), "health", rec.health.Status)
 		s.save.fire()
 	}

@@ -181,6 +181,7 @@ func (r *Registrator) writeOwned(goesOn bool) error {
 		if goesOn && rec.unstable() && !slices.ContainsFunc(rec.defs, atLostAddress) {
 			// Instances that are not registered just now stay too, since they may return and be drained.
 			c.Services, c.unstable = critical(rec.lastDefs, "failed repeatedly before the agent's restart"), true
+			c.PID = 0 // of a run that will be over
 			if c.Health.Status != "" {
 				c.Health = health{Started: c.Health.Started, Status: unhealthy}
 			}

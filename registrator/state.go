@@ -180,7 +180,7 @@ func (s *state) engineConnected(m connected, now time.Time) {
 	}
 	if s.connectedAt.IsZero() { // the times from docker.json could not be converted without the engine's clock
 		for _, crash := range s.crashes {
-			crash.Last = s.clock.steady(crash.Last)
+			crash.Since, crash.Last = datable(s.clock.steady(crash.Since), now), s.clock.steady(crash.Last)
 		}
 	}
 	s.eng, s.info, s.lostErr, s.connectedAt = m.eng, m.info, nil, now
