@@ -18,8 +18,9 @@ import (
 // hostZones has the last two labels of all complete names that containers have asked for, such as example.lan. For names
 // outside these zones, which are nearly all, one look into it is enough.
 type hostZones struct {
-	mu sync.Mutex                      // held while m is replaced
-	m  atomic.Pointer[map[string]bool] // by wire name
+	mu          sync.Mutex                      // held while m is replaced
+	m           atomic.Pointer[map[string]bool] // by wire name
+	rebuiltSize int                             // of m when it last had only zones with names; mu guards it
 
 	recent recent.Names
 	hostDomains
@@ -46,7 +47,10 @@ func lastTwo(name []byte, labels int) []byte {
 	return name
 }
 
-// changed adds the zones of new names. Zones without names stay until the whole catalog changes: that costs only time.
+// spareZones keeps a small set of zones from being rebuilt often.
+const spareZones = 256
+
+// changed adds the zones of new names. Zones without names stay until the set has doubled, or the whole catalog changes.
 func (h *hostZones) changed(changes []berth.Change, view func() View, remote *standbys, rules choice.Rules) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -58,6 +62,10 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 		if packed, ok := wire.PackName(strings.TrimPrefix(name, "*.")); ok {
 			zones[string(lastTwo(packed, len(wire.SplitName(packed))))] = true
 		}
+	}
+	old := h.m.Load()
+	if old != nil && len(*old) > 2*h.rebuiltSize+spareZones {
+		changes = append(slices.Clip(changes), berth.Change{All: true})
 	}
 	whole := false
 	for _, c := range changes {
@@ -78,11 +86,12 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 			add(c.Service + ".") // an instance may have got its verdict, or have become healthy
 		}
 	}
-	old := h.m.Load()
 	if !whole && len(zones) == 0 || old == nil && len(zones) == 0 {
 		return
 	}
-	if !whole && old != nil {
+	if whole {
+		h.rebuiltSize = len(zones)
+	} else if old != nil {
 		maps.Copy(zones, *old)
 	}
 	h.m.Store(&zones)
