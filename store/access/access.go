@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"berth"
 	"berth/internal/acl"
@@ -44,8 +45,8 @@ type Resolver struct {
 	decided atomic.Pointer[decisions]
 	recent  [4096]atomic.Pointer[answer] // by the beginning of the hash; a newer token takes the place of an older one
 
-	mu       sync.Mutex            // guards compiled
-	compiled map[string]*acl.Rules // by what they were made of
+	mu       sync.Mutex                         // guards compiled
+	compiled map[string]weak.Pointer[acl.Rules] // by what they were made of; only tokens keep them alive
 }
 
 // decisions hold for all tokens.
@@ -68,7 +69,9 @@ type answer struct {
 }
 
 // New returns a Resolver. Call Commit or Change after each commit that changes access control.
-func New(c Config) *Resolver { return &Resolver{Config: c, compiled: map[string]*acl.Rules{}} }
+func New(c Config) *Resolver {
+	return &Resolver{Config: c, compiled: map[string]weak.Pointer[acl.Rules]{}}
+}
 
 // Change makes all answers stale and wakes those who wait for changed rights. It does not wait.
 func (r *Resolver) Change() {

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"berth"
 	"berth/internal/acl"
@@ -257,4 +259,20 @@ func TestRights_KeepTheirIndexAmongManyTokens(t *testing.T) {
 	for i, want := range since {
 		testutil.Equal(t, a.rights(id(4, i)).Since, want)
 	}
+}
+
+func TestRights_ShareRulesOnlyWhileATokenHasThem(t *testing.T) {
+	a := newAgent(t, berth.ACLDeny)
+	grants := berth.ACLGrants{Policies: []berth.ACLLink{a.policy(1, `key "a" { policy = "write" }`)}}
+	a.token(1, grants)
+	a.token(2, grants)
+	former := weak.Make(a.rights(id(4, 1)).Rules)
+	runtime.GC()
+	testutil.Equal(t, a.rights(id(4, 2)).Rules == former.Value(), true)
+
+	a.write(berth.ACLOp{Verb: berth.ACLUpdate, Policy: &berth.ACLPolicy{ID: id(1, 1), Name: "policy-1"}})
+	testutil.Equal(t, a.rights(id(4, 1)).Rules == a.rights(id(4, 2)).Rules, true)
+	runtime.GC()
+	testutil.Equal(t, former.Value() == nil, true)
+	runtime.KeepAlive(a)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"weak"
 
 	"berth"
 	"berth/internal/acl"
@@ -77,7 +78,7 @@ func (r *Resolver) compile(byDefault acl.Level, parts []part) (*acl.Rules, error
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if rules := r.compiled[key.String()]; rules != nil {
+	if rules := r.compiled[key.String()].Value(); rules != nil {
 		return rules, nil
 	}
 	policies := make([]*acl.Policy, 0, len(parts))
@@ -96,6 +97,6 @@ func (r *Resolver) compile(byDefault acl.Level, parts []part) (*acl.Rules, error
 		clear(r.compiled)
 	}
 	rules := acl.Compile(policies, byDefault)
-	r.compiled[key.String()] = rules
+	r.compiled[key.String()] = weak.Make(rules)
 	return rules, nil
 }

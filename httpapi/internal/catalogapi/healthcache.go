@@ -2,6 +2,7 @@ package catalogapi
 
 import (
 	"sync"
+	"weak"
 
 	"berth"
 	"berth/httpapi/internal/model"
@@ -32,8 +33,11 @@ type healthKey struct {
 
 // healthAnswer is the JSON of entries. It never changes.
 type healthAnswer struct {
-	entries     []*berth.HealthEntry // as the store returned them
-	web.Encoded                      // its JSON is nil if it is longer than maxCachedAnswer
+	// These identify the store's slice. A strong pointer would keep removed instances, which size does not count.
+	first weak.Pointer[*berth.HealthEntry]
+	count int
+
+	web.Encoded // its JSON is nil if it is longer than maxCachedAnswer
 }
 
 // find returns the answer that was made from these entries, or nil.
@@ -41,7 +45,7 @@ func (h *healthCache) find(k healthKey, entries []*berth.HealthEntry) *healthAns
 	h.mu.RLock()
 	found := h.answers[k]
 	h.mu.RUnlock()
-	if found == nil || len(found.entries) != len(entries) || len(entries) == 0 || &found.entries[0] != &entries[0] {
+	if found == nil || found.count != len(entries) || len(entries) == 0 || found.first.Value() != &entries[0] {
 		return nil
 	}
 	return found
@@ -49,7 +53,7 @@ func (h *healthCache) find(k healthKey, entries []*berth.HealthEntry) *healthAns
 
 // add makes an answer from selected, which is a part of entries, and stores it for these entries.
 func (h *healthCache) add(k healthKey, entries, selected model.HealthList) *healthAnswer {
-	made := &healthAnswer{entries: entries, Encoded: web.NewEncoded(shortJSON(selected))}
+	made := &healthAnswer{count: len(entries), Encoded: web.NewEncoded(shortJSON(selected))}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if old := h.answers[k]; old != nil {
@@ -59,6 +63,7 @@ func (h *healthCache) add(k healthKey, entries, selected model.HealthList) *heal
 	if len(entries) == 0 {
 		return made
 	}
+	made.first = weak.Make(&entries[0])
 	h.bytes += made.size(k)
 	if h.answers == nil || h.bytes > maxCachedBytes { // too many: start again with this one
 		h.answers, h.bytes = make(map[healthKey]*healthAnswer), made.size(k)

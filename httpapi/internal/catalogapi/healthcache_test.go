@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"testing"
+	"weak"
 
 	"berth"
 	"berth/httpapi/internal/web"
@@ -46,4 +48,16 @@ func TestHealthService_KeptAnswersAreBounded(t *testing.T) {
 			t.Fatalf("%d bytes are kept", n)
 		}
 	}
+}
+
+// The response to ?passing may be "[]" for any number of instances, so its size says nothing about theirs.
+func TestHealthCache_KeepsNoInstanceAlive(t *testing.T) {
+	var cache healthCache
+	key, entries := healthKey{"web", true}, []*berth.HealthEntry{{}}
+	instance, made := weak.Make(entries[0]), cache.add(key, entries, nil)
+	runtime.GC()
+	testutil.Equal(t, cache.find(key, entries) == made, true)
+	runtime.GC()
+	testutil.Equal(t, instance.Value() == nil, true)
+	testutil.Equal(t, cache.find(key, []*berth.HealthEntry{{}}) == nil, true)
 }
