@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/netip"
@@ -29,12 +30,18 @@ func (p localPeer) answer(_ http.ResponseWriter, r *http.Request, body *replay) 
 	return false, nil
 }
 
+// maxEntry leaves space for an entry's header. The log on disk writes records of over 64 MiB, but reads them as corrupt.
+const maxEntry = 64<<20 - 256
+
 // propose is the only way into the log, so every command has the leader's time, whichever agent made it.
 func (p localPeer) propose(ctx context.Context, c command.Command) (command.Result, error) {
 	now := p.lockDelays.TimeFor(p.state().Read(), c, p.clock.Local())
 	data, err := command.Encode(command.Stamp(c, now))
 	if err != nil {
 		return command.Result{}, err
+	}
+	if len(data) > maxEntry && p.cfg.DataDir != "" {
+		return command.Result{}, berth.Rejected(fmt.Sprintf("a write of %d bytes exceeds the limit of a raft entry, 64 MiB", len(data)))
 	}
 	res, err := p.raft.Propose(ctx, data)
 	if errors.Is(err, berth.ErrNotLeader) {
