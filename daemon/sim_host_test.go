@@ -1,11 +1,13 @@
 package daemon_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"net/netip"
 	"os"
@@ -40,6 +42,7 @@ type host struct {
 	paused   time.Time          // see disturb
 	files    []string           // further configuration
 	engine   *enginetest.Engine // nil: none
+	log      *slog.Logger       // nil: that of the simulation
 
 	current atomic.Pointer[daemon.Simulated]
 	abandon func()     // nil: the agent does not run
@@ -58,7 +61,7 @@ func (h *host) start() {
 	testutil.NoError(h.c.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	killed, exit := new(atomic.Bool), make(chan error, 1)
-	log := testcluster.UntilKilled(h.c.sim.Logger().With("at", h.label), killed)
+	log := testcluster.UntilKilled(cmp.Or(h.log, h.c.sim.Logger()).With("at", h.label), killed)
 	open := func() (a *daemon.Simulated, err error) {
 		sources := config.Sources{Files: h.files, Inline: []string{string(text)}}
 		cfg, err := options.Load(options.Sources{Version: "0.0.1", Sources: sources})

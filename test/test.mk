@@ -8,7 +8,7 @@ SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/testkit/suites
 BERTH_FETCH ?= scripts/test/fetch.sh
 # Single-threaded compilers that collect less garbage take a tenth less CPU time.
 PRECOMPILE  = GOGC=400 GOMAXPROCS=1 $(GO) list -p $(CPUS) -test -export
-TAGS       := e2e,fault,hosts,releases
+TAGS       := e2e,fault,hosts,releases,churn
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ERRCHECK   := github.com/kisielk/errcheck@v1.30.0
 LINTERS    := $(CURDIR)/bin/lint
@@ -49,7 +49,7 @@ test-system: test-tools ## the suites that CI runs after test; needs root on Deb
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites that CI leaves out; needs root on Debian or Ubuntu
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
-		hosts-long e2e-long fault-long journey-clients releases compat engine-oldest image-multistage \
+		hosts-long e2e-long fault-long churn journey-clients releases compat engine-oldest image-multistage \
 		then demos-long then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
 
 test-tools: build
@@ -159,6 +159,9 @@ fault-long: fault ## fault without schedule
 schedule: build ## of fault, the fixed seeds that cover every kind of step
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
 	BERTH_REQUIRE_FAULT=1 $(GOTEST) -tags fault -timeout 15m -run 'TestPlan_|TestSchedule' ./test/fault
+
+churn: ## containers, checks, sessions and names come and go; heap, goroutines and files must stay level
+	GOGC=400 $(GOTEST) -tags churn -cpu 1 -timeout 30m -v -run TestChurn $(CHURN_ARGS) ./daemon
 
 soak: ## fresh seeds: soak-sim, soak-properties, then soak-processes
 	@for part in sim properties processes; do $(MAKE) --no-print-directory soak-$$part || exit; done

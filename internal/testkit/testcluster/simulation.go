@@ -43,10 +43,16 @@ var (
 // No run can be repeated exactly: Go's scheduler, and the libraries' random timeouts, differ each time.
 func Simulate(t *testing.T, f func(*testing.T)) {
 	t.Helper()
+	SimulateUpTo(t, runLimit, f)
+}
+
+// SimulateUpTo is Simulate with another limit on the simulated time.
+func SimulateUpTo(t *testing.T, limit time.Duration, f func(*testing.T)) {
+	t.Helper()
 	subnet := newSubnet()
 	s := &Simulation{Net: memnet.New(rand.New(rand.NewPCG(1, 1))), dir: scratchDir(t), lastAddr: subnet.Addr().Next()}
 	defer hostnet.Simulate(subnet, func(ip netip.Addr) hostnet.Network { return s.Net.Process(ip) })()
-	clock := watchClock(t.Name(), &s.log)
+	clock := watchClock(t.Name(), &s.log, limit)
 	defer clock.stop()
 	defer s.log.printIfFailed(t)
 	defer excuseBlocked()

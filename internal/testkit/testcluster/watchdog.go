@@ -18,13 +18,14 @@ const (
 type watchdog struct {
 	test     string
 	log      *sharedLog
+	limit    time.Duration
 	advanced atomic.Bool
 	stopped  chan struct{}
 }
 
 // watchClock must be called outside the simulation.
-func watchClock(test string, log *sharedLog) *watchdog {
-	w := &watchdog{test: test, log: log, stopped: make(chan struct{})}
+func watchClock(test string, log *sharedLog, limit time.Duration) *watchdog {
+	w := &watchdog{test: test, log: log, limit: limit, stopped: make(chan struct{})}
 	go func() {
 		for {
 			select {
@@ -43,8 +44,8 @@ func watchClock(test string, log *sharedLog) *watchdog {
 
 // tick must be called once inside the simulation.
 func (w *watchdog) tick() {
-	if time.Since(w.log.began) > runLimit {
-		w.abort(fmt.Sprintf("no end after %v of simulated time. Look below for what the test waits for", runLimit))
+	if time.Since(w.log.began) > w.limit {
+		w.abort(fmt.Sprintf("no end after %v of simulated time. Look below for what the test waits for", w.limit))
 	}
 	w.advanced.Store(true)
 	time.AfterFunc(time.Second, w.tick)
