@@ -44,7 +44,7 @@ func mayWithdraw(saved *state.Reader, d *state.Delta) bool {
 	case d.Service != nil:
 		return mayServe(saved, d.Service.Node, d.Service.ID)
 	case d.Check != nil && d.Deleted:
-		return saved.Check(d.Check.Node, d.Check.CheckID) != nil
+		return false // if its instance goes too, that has a delta of its own
 	case d.Check != nil && d.Check.ServiceID != "":
 		old := saved.Check(d.Check.Node, d.Check.CheckID)
 		worse := old == nil || old.ServiceID != d.Check.ServiceID || severityOf(d.Check) > severityOf(old)

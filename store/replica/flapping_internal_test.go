@@ -17,7 +17,6 @@ const absent = failed + 1
 
 // set gives an instance a state, and lets the saver work. It reports whether the disk was written.
 func (f *followed) set(id string, to severity) (written bool) {
-	before, index := len(f.read(journalSuffix)), f.server.Index()+1
 	op := berth.CatalogOp{Deregister: &berth.Deregistration{Node: "n1", ServiceID: id}}
 	if to != absent {
 		check := &berth.Check{Node: "n1", CheckID: id, ServiceID: id, Status: []string{"passing", "warning", "critical", "critical"}[to]}
@@ -28,10 +27,16 @@ func (f *followed) set(id string, to severity) (written bool) {
 			Node: "n1", SkipNodeUpdate: true, Service: &berth.ServiceInstance{ID: id, Name: id}, Checks: []*berth.Check{check},
 		}}
 	}
+	written = f.apply(op)
+	testutil.Equal(f.t, stateOf(f.State(), id), to)
+	return written
+}
+
+func (f *followed) apply(op berth.CatalogOp) (written bool) {
+	before, index := len(f.read(journalSuffix)), f.server.Index()+1
 	tx := f.server.Begin()
 	tx.Catalog(index, 0, []berth.CatalogOp{op})
 	tx.Commit(index)
-	testutil.Equal(f.t, stateOf(f.State(), id), to)
 	time.Sleep(5 * time.Second)
 	return len(f.read(journalSuffix)) != before
 }
@@ -64,6 +69,17 @@ func TestSaver_RestsWhileAnInstanceFlaps(t *testing.T) {
 			f.startsAt(f.server.Index())
 		})
 	}
+}
+
+// A container in a crash loop has Docker's check only while it is down.
+func TestSaver_RestsWhileAFailedCheckComesAndGoes(t *testing.T) {
+	whileSaving(t, func(t *testing.T, f *followed) {
+		for i := range 20 {
+			written := f.set("web", failed)
+			written = f.apply(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "n1", CheckID: "web"}}) || written
+			testutil.Equal(t, written, i <= flap.Changes/2)
+		}
+	})
 }
 
 func TestSaver_SavesARecoveryWhileAnotherInstanceFlaps(t *testing.T) {
