@@ -39,8 +39,6 @@ func (s *saver) postpone(frame *deltas) {
 // mayWithdraw reports whether DNS could return something from the saved state that it must not return after a change.
 func mayWithdraw(saved *state.Reader, d *state.Delta) bool {
 	switch {
-	case d.Service != nil && d.Deleted:
-		return saved.Instance(d.Service.Node, d.Service.ID) != nil
 	case d.Service != nil:
 		return mayServe(saved, d.Service.Node, d.Service.ID)
 	case d.Check != nil && d.Deleted:

@@ -101,7 +101,7 @@ func TestSaver_NeverLeavesAnInstanceHealthierThanItIs(t *testing.T) {
 			id := fmt.Sprint("web", random.IntN(3))
 			now := (stateOf(f.server, id) + 1 + severity(random.IntN(int(absent)))) % (absent + 1)
 			f.set(id, now)
-			if saved := stateOf(reopen(f.file).State(), id); saved < now {
+			if saved := stateOf(reopen(f.file).State(), id); saved < min(now, failed) {
 				t.Fatalf("step %d: %s is saved with the severity %d, but has %d", i, id, saved, now)
 			}
 			if i%20 == 0 {

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"reflect"
@@ -11,13 +12,15 @@ import (
 	"berth/dnsproxy"
 	"berth/internal/datadir"
 	"berth/internal/domains"
-	"berth/internal/flap"
 	"berth/internal/signal"
 	"berth/internal/text/servicename"
 )
 
 // recordEvery bounds the work for a catalog that keeps changing.
 const recordEvery = 5 * time.Second
+
+// lossWait outlasts the longest pause of a crash loop, whose names would otherwise cause two writes for each crash.
+const lossWait = 90 * time.Second
 
 // Recorder saves an agent's Rules, from the moment at which its Link has found a standby.
 type Recorder struct {
@@ -35,13 +38,9 @@ type Recorder struct {
 	// Reloaded gets a value when Rules has changed.
 	Reloaded <-chan struct{}
 
-	saved Rules
-	index uint64
-
-	seen      Rules // at the last look
-	changes   flap.Detector
-	flapping  bool
-	restUntil time.Time // see canWait
+	saved  Rules
+	index  uint64
+	lostAt time.Time // since when saved has had names that are gone; zero: it has none
 }
 
 // Run saves each change until ctx ends, and a last time then.
@@ -122,19 +121,18 @@ func SavedHosts(file datadir.File) (all, fromLabels []string) {
 	return rules.Hosts, rules.LabelHosts
 }
 
-// canWait reports whether next has only lost names, while names keep coming and going as in a crash loop. A name that stays
-// too long does little harm: without an agent, it gets SERVFAIL and is not forwarded.
+// canWait reports whether next has only lost names, which may still return. A name that stays too long does little harm:
+// without an agent, it gets SERVFAIL and is not forwarded.
 func (r *Recorder) canWait(next Rules) bool {
-	if !reflect.DeepEqual(next, r.seen) {
-		r.seen, r.flapping = next, r.changes.Changed("rules")
+	if reflect.DeepEqual(next, r.saved) {
+		r.lostAt = time.Time{}
+		return true
 	}
-	if !r.flapping || time.Now().After(r.restUntil) {
-		return false
-	}
+	r.lostAt = cmp.Or(r.lostAt, time.Now())
 	old := r.saved
 	gained := hasMore(next.Services, old.Services) || hasMore(next.Hosts, old.Hosts) || hasMore(next.LabelHosts, old.LabelHosts)
 	next.Services, next.Hosts, next.LabelHosts = old.Services, old.Hosts, old.LabelHosts
-	return !gained && reflect.DeepEqual(next, old)
+	return !gained && reflect.DeepEqual(next, old) && time.Since(r.lostAt) < lossWait
 }
 
 func hasMore(names, than []string) bool {
@@ -153,5 +151,5 @@ func (r *Recorder) save(next Rules) {
 		r.Log.Debug("the standby's rules cannot be saved, trying again", "err", err) // a full disk is reported as such
 		return
 	}
-	r.saved, r.restUntil = next, time.Now().Add(2*flap.Calm)
+	r.saved, r.lostAt = next, time.Time{}
 }

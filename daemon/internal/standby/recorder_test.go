@@ -5,11 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"berth/internal/flap"
 	"berth/internal/testkit/testutil"
 )
 
-func TestRecorder_OnlyTheLossOfAFlappingNameWaits(t *testing.T) {
+func TestRecorder_OnlyTheLossOfANameWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r Recorder
 		record := func(next Rules) Rules {
@@ -21,21 +20,14 @@ func TestRecorder_OnlyTheLossOfAFlappingNameWaits(t *testing.T) {
 		}
 		up := Rules{Services: []string{"db", "web"}, Hosts: []string{"web.lan.", "db.lan."}}
 		down := Rules{Services: []string{"db"}, Hosts: []string{"db.lan.", "web.lan."}}
-		for range flap.Changes / 2 {
-			testutil.Equal(t, record(up), up)
-			testutil.Equal(t, record(down), down)
-		}
 		for range 20 {
 			testutil.Equal(t, record(up), up)
 			testutil.Equal(t, record(down), up)
 		}
-		time.Sleep(2 * flap.Calm)
+		time.Sleep(lossWait)
 		testutil.Equal(t, record(down), down)
 		for _, next := range []Rules{{Hosts: []string{"new.lan."}}, {LabelHosts: []string{"new.lan."}}, {Datacenter: "dc2"}} {
-			for range flap.Changes {
-				record(down)
-				record(up)
-			}
+			record(up)
 			testutil.Equal(t, record(next), next)
 		}
 	})
