@@ -187,19 +187,34 @@ func (x *Exchange) State() *state.Store {
 	if o := x.overlay.Load(); valid(o) {
 		return o.state
 	}
+	base := replica.Read()
+	x.refreshSelf(base)
 	var contents []state.NodeContent
 	for _, s := range x.sources {
-		if s.content != nil && !s.removed(replica.Read()) {
+		if s.content != nil && !s.removed(base) {
 			contents = append(contents, s.nodeContent())
 		}
 	}
 	if len(contents) == 0 {
 		return replica
 	}
-	o := &overlay{base: replica.Read(), version: x.version.Load()}
+	o := &overlay{base: base, version: x.version.Load()}
 	o.state, _ = replica.Overlay(contents...)
 	x.overlay.Store(o)
 	return o.state
+}
+
+// refreshSelf reads this host's instances again, if Run follows them. A commit can overtake Run, and the older report
+// would then hide an acknowledged write. It needs the lock.
+func (x *Exchange) refreshSelf(replica *state.Reader) {
+	s := x.sources[strings.ToLower(x.self.Name)]
+	if s == nil || !s.heard {
+		return
+	}
+	contact, _ := x.contact()
+	if s.take(x.own.read(contact), replica, x.cfg.Replica.Now()) {
+		x.publish()
+	}
 }
 
 // update runs edit under the lock. That reports whether it has changed what State is made from.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/signal"
 	"berth/internal/testkit/testutil"
 	"berth/internal/text/plain"
 	"berth/store/internal/featuretest"
@@ -66,6 +67,37 @@ func TestExchange_OnlyHostsWithCertificatesTellTheirInstances(t *testing.T) {
 			testutil.Equal(t, own.suspected.Load() == "n1", certified)
 		})
 	}
+}
+
+// Run is not started, as if it had no turn between the host's change and its commit.
+func TestState_AnOlderReportOfThisHostHidesNoCommit(t *testing.T) {
+	featuretest.Run(t, featuretest.Options{Clients: 1}, func(t *testing.T, agents []*featuretest.Agent) {
+		h := &host{service: "old", contact: Current}
+		x := exchangeOf(agents[0], h)
+		x.followSelf(NoLeader)
+		testutil.Equal(t, webIDs(x), []string{"old"})
+
+		changed := x.Changed()
+		h.service = "web"
+		h.Register(t, agents[0], berth.StatusPassing, "web")
+		testutil.Equal(t, webIDs(x), []string{"web"})
+		testutil.Equal(t, signal.Closed(changed), true) // Run will find nothing new to announce
+
+		changed = x.Changed()
+		h.Register(t, agents[0], berth.StatusPassing, "old") // a write from before the change
+		testutil.Equal(t, webIDs(x), []string{"web"})
+		testutil.Equal(t, signal.Closed(changed), false)
+	})
+}
+
+// Until Run starts, the agent may not have loaded its definitions.
+func TestState_KeepsThisHostsFormerRowsUntilRunStarts(t *testing.T) {
+	featuretest.Run(t, featuretest.Options{Clients: 1}, func(t *testing.T, agents []*featuretest.Agent) {
+		x := exchangeOf(agents[0], &host{service: "loading"})
+		x.source(x.self).content = &content{Services: []*berth.ServiceInstance{container("former")}}
+		x.publish()
+		testutil.Equal(t, webIDs(x), []string{"former"})
+	})
 }
 
 // Gossip sends no datagrams here, as in a network that blocks UDP.
