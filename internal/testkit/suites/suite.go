@@ -100,12 +100,14 @@ func (s *suite) add(e event) {
 		if topLevel {
 			s.passed++
 		}
+		s.log.WriteString(afterResult(e, output.String()))
 		delete(s.running, key)
 	case "skip":
 		if e.Test != "" {
 			reason := skipReason(output.String())
 			s.skipped[reason] = append(s.skipped[reason], e.Test)
 		}
+		s.log.WriteString(afterResult(e, output.String()))
 		delete(s.running, key)
 	case "fail":
 		if topLevel {
@@ -117,6 +119,13 @@ func (s *suite) add(e event) {
 		s.log.WriteString(output.String())
 		delete(s.running, key)
 	}
+}
+
+// afterResult returns what follows a test's result in its output. That is where the crash of a parallel test appears.
+func afterResult(e event, output string) string {
+	_, rest, _ := strings.Cut(output, "--- "+strings.ToUpper(e.Action)+": "+e.Test+" ")
+	_, rest, _ = strings.Cut(rest, "\n")
+	return rest
 }
 
 // failureLog includes the output of tests without a result: a timeout or a panic has ended them.

@@ -114,3 +114,17 @@ func TestRunAll_StartsNothingAfterAFailure(t *testing.T) {
 		}
 	}
 }
+
+// go test attributes a crash to the last test that it has named, even if that one has ended.
+func TestFailureLog_HasACrashAfterAnotherTestsResult(t *testing.T) {
+	for _, result := range []string{"pass", "skip"} {
+		s := newSuite("race", new(syncBuffer))
+		for _, line := range []string{"chatter\n", "--- " + strings.ToUpper(result) + ": TestOther (0.01s)\n", "panic: why\n"} {
+			s.add(event{Action: "output", Test: "TestOther", Output: line})
+		}
+		s.add(event{Action: result, Test: "TestOther"})
+		if got := s.failureLog(); got != "panic: why\n" {
+			t.Errorf("%s: the log is %q", result, got)
+		}
+	}
+}
