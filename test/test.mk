@@ -234,13 +234,18 @@ RACE_LONG := ./cmd/berth ./store ./test/sim
 RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
 RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
 RACETEST = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 20m -parallel 4
+# With two processors, the timers of a simulation can crash the race detector (go.dev/issue/78156). It needs only one to find
+# unordered accesses. RACE_DIRECT keeps them all, since its sockets are read directly only with several.
+RACE_SINGLE := -exec 'env GOMAXPROCS=1'
+RACE_DIRECT := ./dnsproxy ./dnsproxy/forward ./dnsproxy/socket
 race-tools:
 	@BERTH_NO_DOCKER=1 scripts/setup.sh gcc libc6-dev
 	@$(BERTH_FETCH) host-dns
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE_QUICK) >/dev/null
 
 race: race-tools ## the components and the daemon under the race detector
-	$(RACETEST) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(RACE_QUICK)
+	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(filter-out $(RACE_DIRECT),$(RACE_QUICK))
+	$(RACETEST) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(RACE_DIRECT)
 
 race-long: race-tools ## what race leaves out: the CLI, whole stores, and repetitive simulations
 	$(RACETEST) -skip '$(RACE_SKIP)' $(RACE_LONG)
