@@ -36,7 +36,7 @@ func TestRefill_NeverLeadsInAnOldConfiguration(t *testing.T) {
 	}
 	testutil.NoError(t, newPeer(t, "n2", 9, l).send(alone.last(), 13, log[len(alone):]...))
 	testutil.Equal(t, l.Refilling(), false)
-	testutil.Equal(t, l.raft.Load().ReloadableConfig().ElectionTimeout < heldElection, true) // a slow disk extends the normal one
+	testutil.Equal(t, l.raft.Load().ReloadableConfig().ElectionTimeout <= 6*baseElection, true) // the most for a slow disk
 }
 
 // A second corruption during the refill must not be taken for that of a lone server.
