@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net/http"
@@ -138,41 +139,43 @@ func (c *client) pick(leader bool, avoid string) (peer, error) {
 	if len(alive) == 1 && (known == "" || known == alive[0]) { // no choice, so no probe
 		return remote{router: c.router, addr: alive[0]}, nil
 	}
-	usable := func(addr string) bool { return addr != "" && c.links.Reachable(addr) && addr != avoid }
 	// A retry goes to the leader too: all followers may be too stale for a read.
-	if (leader || avoid != "") && usable(known) {
+	if (leader || avoid != "") && known != "" && c.links.Reachable(known) && known != avoid {
 		return remote{router: c.router, addr: known}, nil
 	}
-	preferred := c.anyServer(avoid)
-	if usable(preferred) {
-		return remote{router: c.router, addr: preferred}, nil
-	}
-	rand.Shuffle(len(alive), func(i, j int) { alive[i], alive[j] = alive[j], alive[i] })
-	if i := slices.IndexFunc(alive, usable); i >= 0 {
-		return remote{router: c.router, addr: alive[i]}, nil
-	}
-	if slices.Contains(alive, avoid) && !c.links.IsDown(avoid) {
-		return remote{router: c.router, addr: avoid}, nil
-	}
-	return remote{router: c.router, addr: alive[0]}, nil // all may just be slow
+	return remote{router: c.router, addr: cmp.Or(c.anyServer(avoid), alive[0])}, nil
 }
 
-// anyServer picks a server for requests that every server can answer: the one that answered last while it is alive, else
-// a random one. It picks avoid only when there is no other.
+// anyServer picks a server for requests that every server can answer: the first of serversInOrder that responds. It
+// probes, because gossip also lists those that only other hosts reach.
 func (c *client) anyServer(avoid string) string {
-	alive := c.directory.AliveServers()
-	if p := c.preferred.Load(); p != nil && *p != avoid && slices.Contains(alive, *p) {
-		return *p
-	}
-	if others := slices.DeleteFunc(slices.Clone(alive), func(a string) bool { return a == avoid }); len(others) > 0 {
-		alive = others
-	}
-	if len(alive) == 0 {
+	was, servers := c.preferred.Load(), c.serversInOrder(avoid)
+	if len(servers) == 0 {
 		return ""
 	}
-	a := alive[rand.IntN(len(alive))]
-	c.preferred.Store(&a)
-	return a
+	if len(servers) > 1 {
+		if i := slices.IndexFunc(servers, c.links.Reachable); i >= 0 {
+			if was == nil || *was != servers[i] {
+				c.preferred.CompareAndSwap(was, &servers[i]) // a choice that was made during the probes stays
+			}
+			return servers[i]
+		}
+	}
+	return servers[0] // all may just be slow
+}
+
+// serversInOrder returns those that are alive in a random order, but the preferred one first and avoid last.
+func (c *client) serversInOrder(avoid string) []string {
+	servers := c.directory.AliveServers()
+	swap := func(i, j int) { servers[i], servers[j] = servers[j], servers[i] }
+	rand.Shuffle(len(servers), swap)
+	if p := c.preferred.Load(); p != nil && slices.Contains(servers, *p) {
+		swap(0, slices.Index(servers, *p))
+	}
+	if i := slices.Index(servers, avoid); i >= 0 {
+		swap(i, len(servers)-1)
+	}
+	return servers
 }
 
 // forward has a server answer a request; false: it is a read that the replica answers.

@@ -46,6 +46,6 @@ func (c *client) readDirectly(w http.ResponseWriter, r *http.Request, dc string)
 
 // serverResponds reports whether a server of this datacenter does. Usually it probes only the preferred one.
 func (c *client) serverResponds() bool {
-	preferred := c.anyServer("")
-	return preferred != "" && (c.links.Reachable(preferred) || c.links.FirstReachable(c.directory.AliveServers()) != "")
+	servers := c.serversInOrder("")
+	return len(servers) > 0 && (c.links.Reachable(servers[0]) || c.links.FirstReachable(servers) != "")
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -86,10 +85,7 @@ func older(r *http.Request, resp *http.Response) bool {
 func (c *client) forwardToNode(w http.ResponseWriter, r *http.Request, to target) {
 	body, err := wholeBody(r)
 	if err == nil {
-		addrs := c.directory.AliveServers()
-		if i := slices.Index(addrs, c.anyServer("")); i > 0 {
-			addrs[0], addrs[i] = addrs[i], addrs[0]
-		}
+		addrs := c.serversInOrder("")
 		err = c.tryEach(addrs, berth.ErrNoServers, func(p remote) error { return p.askTarget(w, r, to, rpc.ViaLAN, body) })
 	}
 	if err != nil {

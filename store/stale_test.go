@@ -12,6 +12,7 @@ import (
 
 	"berth"
 	"berth/internal/signal"
+	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
 )
@@ -132,4 +133,33 @@ func TestStale_WorksAtTheSurvivorOfTwoServers(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Gossip lists all servers as alive, since the one that the client reaches vouches for the others.
+func TestClient_FindsItsOnlyReachableServer(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		const servers, client = 5, 5
+		c := testcluster.New(t, testcluster.Options{Servers: servers, Clients: 1})
+		c.WaitVoters(servers, time.Minute)
+		for only := range servers {
+			c.Stop(client)
+			c.Heal()
+			for i := range servers {
+				if i != only {
+					c.Impair(c.Nodes[client], c.Nodes[i], memnet.Link{Refuse: true})
+				}
+			}
+			name := fmt.Sprint("web-", only)
+			testutil.NoError(t, c.Nodes[only].RegisterOwn(name))
+			c.Config(client).Join.LAN = []string{fmt.Sprintf("%s:%d", c.Nodes[only].IP, testcluster.LANPort)}
+			c.Start(client)
+			testutil.Eventually(t, time.Second, 20*time.Millisecond, func() error {
+				if len(c.Nodes[client].View().Service(name)) == 0 {
+					return fmt.Errorf("the client does not follow server %d", only)
+				}
+				return nil
+			})
+		}
+	})
 }

@@ -91,7 +91,7 @@ func (p *Process) handshake(ctx context.Context, to netip.AddrPort) (*conn, erro
 	case n.lost(p.ip, to.Addr()), n.lost(to.Addr(), p.ip),
 		slices.ContainsFunc(n.faults[route{p.ip, to.Addr()}], func(l *Link) bool { return l.NoConnect }):
 		return nil, nil
-	case l == nil:
+	case l == nil, slices.ContainsFunc(n.faults[route{p.ip, to.Addr()}], func(l *Link) bool { return l.Refuse }):
 		return nil, syscall.ECONNREFUSED
 	}
 	near, far := new(conn), new(conn)

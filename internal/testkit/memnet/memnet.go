@@ -24,6 +24,7 @@ type Link struct {
 	Jitter time.Duration // each packet takes up to this much longer
 
 	NoConnect bool // no connection begins in this direction, as behind a stateful firewall
+	Refuse    bool // likewise, but the caller learns so at once
 	Stall     bool // connections open, but their data is lost, as with a wrong MTU
 }
 
