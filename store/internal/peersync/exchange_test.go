@@ -137,3 +137,19 @@ func TestBelieve_TakesOnlyTheNamedRowOfAHostThatDoesNotVouch(t *testing.T) {
 		testutil.Equal(t, x.withdrawals(), []withdrawal{{"n1", "web", 1}})
 	})
 }
+
+// replacing is a host whose instance is replaced just before its checks are read.
+type replacing struct{ host }
+
+func (h *replacing) Checks() []*berth.Check {
+	h.service = "next"
+	return nil
+}
+
+func TestOwnSource_ReportsNoInstanceWithoutItsChecks(t *testing.T) {
+	own := ownSource{agent: &replacing{host{service: "drained"}}}
+	own.read(NoLeader)
+	testutil.Equal(t, len(own.last.Services), 0)
+	own.read(NoLeader)
+	testutil.Equal(t, own.last.Services[0].ID, "next")
+}

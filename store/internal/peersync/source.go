@@ -50,12 +50,17 @@ func (o *ownSource) read(contact Contact) report {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := content{Version: o.last.Version, Partial: o.agent.Awaits(berth.SourceDocker)}
+	services, checks := o.agent.Services(), o.agent.Checks()
+	remains := map[string]bool{} // an instance that was removed in between lacks its checks, and would seem healthy
 	for _, s := range o.agent.Services() {
-		if o.agent.Refusal(s.ID) == "" {
+		remains[s.ID] = true
+	}
+	for _, s := range services {
+		if remains[s.ID] && o.agent.Refusal(s.ID) == "" {
 			now.Services = append(now.Services, s)
 		}
 	}
-	for _, c := range o.agent.Checks() {
+	for _, c := range checks {
 		row := *c
 		if row.Status == berth.StatusPassing {
 			row.Output = ""
