@@ -45,3 +45,41 @@ func TestAgent_ClockStep_KeepsTheLengthOfDrainsAndTTLs(t *testing.T) {
 		}
 	}
 }
+
+func TestAgent_ClockStep_AroundARestartKeepsTheLengthOfADrain(t *testing.T) {
+	for _, step := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			cfg := testConfig(f)
+			cfg.DataDir, cfg.NodeID = t.TempDir(), "11111111-2222-3333-4444-00000000c10d"
+			hostclock.Simulate(cfg.NodeID, 0)
+			a := newAgent(t, cfg)
+			stop := start(t, a)
+			testutil.NoError(t, a.NodeMaintenance(t.Context(), &berth.Maintenance{For: 10 * time.Minute}))
+			end := time.Now().Add(10 * time.Minute)
+			stop()
+
+			hostclock.Simulate(cfg.NodeID, step)
+			start(t, newAgent(t, cfg))
+			advance(2 * time.Minute)
+			hostclock.Simulate(cfg.NodeID, 2*step)
+			advance(time.Until(end) - time.Second)
+			testutil.Equal(t, f.ids(), "_node_maintenance=critical")
+			advance(2 * time.Second)
+			testutil.Equal(t, f.ids(), "")
+		})
+	}
+}
+
+// The fixture's drain ends ten minutes after a simulation starts.
+func TestAgent_ADrainOfAnotherBootEndsAtItsDate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &overridable{T: t, f: newFake()}
+		o.openJournal("testdata/drain-1.journal")
+		defer start(t, o.a)()
+		advance(9 * time.Minute)
+		testutil.Equal(t, o.f.ids(), "_node_maintenance=critical")
+		advance(61 * time.Second)
+		testutil.Equal(t, o.f.ids(), "")
+	})
+}

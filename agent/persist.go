@@ -54,6 +54,26 @@ type savedStatus struct {
 	void bool // the result was from before this boot
 }
 
+// savedCheck is a value in the journal of registrations. Only a maintenance with an end has more than its definition.
+type savedCheck struct {
+	berth.CheckDefinition
+	Boot        boot.ID `json:",omitzero"`
+	UntilUptime int64   `json:",omitzero"` // nanoseconds after that boot
+}
+
+// saveMaintenance adds or replaces a maintenance check. The caller refreshes it.
+func (h *host) saveMaintenance(w *wantedCheck) error {
+	saved := savedCheck{CheckDefinition: *w.def}
+	if w.end != 0 {
+		saved.Boot, saved.UntilUptime = h.boot, w.end-hostclock.SteadyAtBoot()
+	}
+	if err := h.registrations.Set(keyMaintenance+w.def.ID, &saved); err != nil {
+		return err
+	}
+	h.source(sourceMaintenance).setCheck(w.def.ID, w)
+	return nil
+}
+
 // outputBooted replaces a result from before this boot.
 const outputBooted = "no result since the host has booted"
 
@@ -160,14 +180,17 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 		h.source(berth.SourceAPI).services[id] = w
 		services.add(id)
 	case keyMaintenance, keyCheck:
-		var def berth.CheckDefinition
-		if err := json.Unmarshal(value, &def); err != nil {
+		var saved savedCheck
+		if err := json.Unmarshal(value, &saved); err != nil {
 			return err
 		}
-		source, w := sourceMaintenance, &wantedCheck{def: &def}
+		source, w := sourceMaintenance, &wantedCheck{def: &saved.CheckDefinition}
+		if saved.Boot.Kernel != "" && saved.Boot == h.boot {
+			w.end = hostclock.SteadyAtBoot() + saved.UntilUptime
+		}
 		if kind+":" == keyCheck {
 			var err error
-			if w, err = h.rules.check(&def, berth.SourceAPI); err != nil {
+			if w, err = h.rules.check(w.def, berth.SourceAPI); err != nil {
 				return err
 			}
 			source = berth.SourceAPI

@@ -119,8 +119,7 @@ func (h *host) trimParked() {
 func (h *host) setMaintenance(w *wantedCheck, serviceID string) {
 	def := *w.def
 	def.ID, def.ServiceID = berth.ServiceMaintenancePrefix+serviceID, serviceID
-	_ = h.registrations.Set(keyMaintenance+def.ID, &def) // it was encoded before
-	h.source(sourceMaintenance).setCheck(def.ID, &wantedCheck{def: &def, end: w.end})
+	_ = h.saveMaintenance(&wantedCheck{def: &def, end: w.end}) // it was encoded before
 }
 
 // renamedCheck is the ID of a container's check, <kind>:<service ID>[:<number>], after its service ID has changed.

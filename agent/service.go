@@ -168,10 +168,9 @@ func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what s
 			if def.ServiceID != "" {
 				def.Container = h.services[def.ServiceID].row.Meta[berth.MetaContainer]
 			}
-			if err := h.registrations.Set(keyMaintenance+def.ID, def); err != nil {
+			if err := h.saveMaintenance(w); err != nil {
 				return err
 			}
-			s.setCheck(def.ID, w)
 		} else {
 			s.deleteCheck(def.ID)
 		}
@@ -184,7 +183,7 @@ func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what s
 // maintenanceLook is how often the clock is read during a maintenance with an end: somebody may set the clock.
 const maintenanceLook = time.Minute
 
-// timeLeft is for a maintenance with an end. Only one from before a restart goes by the wall clock.
+// timeLeft is for a maintenance with an end. Only one from an earlier boot goes by the wall clock.
 func (h *host) timeLeft(w *wantedCheck) time.Duration {
 	if w.end != 0 {
 		return time.Duration(w.end - hostclock.Steady(time.Now()))
@@ -199,8 +198,7 @@ func (h *host) redate(w *wantedCheck) {
 	if time.Duration(def.Until-w.def.Until).Abs() < time.Second {
 		return
 	}
-	_ = h.registrations.Set(keyMaintenance+def.ID, &def) // it was encoded before
-	h.source(sourceMaintenance).setCheck(def.ID, &wantedCheck{def: &def, end: w.end})
+	_ = h.saveMaintenance(&wantedCheck{def: &def, end: w.end}) // it was encoded before
 	h.refreshCheck(def.ID)
 	signal.Wake(h.flush)
 }

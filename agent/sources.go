@@ -46,7 +46,7 @@ func (w *wantedService) owner() string { return w.row.Meta[berth.MetaOwner] }
 type wantedCheck struct {
 	def     *berth.CheckDefinition
 	bundled bool  // belongs to a service definition: it counts only while that definition does
-	end     int64 // hostclock.Steady at which a maintenance ends; 0: it has no end, or is from before a restart
+	end     int64 // hostclock.Steady at which a maintenance ends; 0: it has no end, or is from an earlier boot
 }
 
 // source finds or makes the source with that name.

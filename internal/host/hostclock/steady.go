@@ -20,6 +20,9 @@ var steady = steadyClock{origin: time.Now(), uptimeAtOrigin: boot.Uptime(), upti
 // the time of a suspend. It replaces UnixNano for ages and deadlines that stay within this process.
 func Steady(now time.Time) int64 { return steady.at(now) }
 
+// SteadyAtBoot is Steady when the host booted. Distances from it hold for all processes of this boot.
+func SteadyAtBoot() int64 { return int64(steadyStart - steady.uptimeAtOrigin) }
+
 // steadyClock is Go's monotonic clock plus the time that the host was suspended. Reading the uptime is a system call, so
 // it does that only when the wall clock has jumped against the monotonic one, as it does at each resume.
 type steadyClock struct {
