@@ -248,8 +248,8 @@ race: race-tools ## the components and the daemon under the race detector
 	$(RACETEST) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(RACE_DIRECT)
 
 race-long: race-tools ## what race leaves out: the CLI, whole stores, and repetitive simulations
-	$(RACETEST) -skip '$(RACE_SKIP)' $(RACE_LONG)
-	$(RACETEST) -skip '$(RACE_SKIP)' -run '$(RACE_REPEATS)' $(RACE_QUICK)
+	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)' $(RACE_LONG)
+	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)' -run '$(RACE_REPEATS)' $(RACE_QUICK)
 
 compat: build ## third-party Consul clients against the binary
 	test/compat/run.sh $(or $(JSON),-v)
