@@ -14,8 +14,8 @@ import (
 	"berth/store/state"
 )
 
-// The disk follows each change, so that an agent that was killed knows the newest services. The
-// pause between writes of the whole file grows with its size, which bounds the load on the disk.
+// The disk follows each change but those of flapping rows, so that an agent that was killed knows the newest services.
+// The pause between writes of the whole file grows with its size, which bounds the load on the disk.
 const (
 	saveDelay    = 100 * time.Millisecond // readers that a change wakes go first
 	savePauseMin = 150 * time.Millisecond
