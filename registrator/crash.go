@@ -58,7 +58,6 @@ func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 		}
 	case "stop":
 		e.stopped = ev.at
-		s.endSetbacks(rec)
 	case "kill":
 		e.kills = append(e.kills[max(0, len(e.kills)+1-keptKills):], ev)
 	}
@@ -305,6 +304,7 @@ func (r *Registrator) DismissCrash(containerID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &r.state
+	r.dismissed.Store(true)
 	if crash := s.crashes[containerID]; crash != nil && crash.StartError != "" {
 		crash.Dismissed = true // or the agent's next start would find it again
 		s.save.fire()

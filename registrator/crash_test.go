@@ -288,3 +288,15 @@ func TestCrash_StoredFormatOpens(t *testing.T) {
 		testutil.Equal(t, h.crashes(), "pay-1 [pay] was killed for lack of memory (OOM), exit code 137 x2")
 	})
 }
+
+func TestCrash_RecentFormatOpens(t *testing.T) {
+	dir := t.TempDir()
+	for name, from := range map[string]string{"docker.json": "docker-crashes-v1.json", "docker-recent.json": "docker-recent-v1.json"} {
+		fixture, err := os.ReadFile(filepath.Join("testdata", from))
+		testutil.NoError(t, err)
+		testutil.NoError(t, os.WriteFile(filepath.Join(dir, name), fixture, 0o600))
+	}
+	bubble(t, nil, func(c *registrator.Config) { c.DataDir = dir }, func(t *testing.T, h *harness) {
+		testutil.Equal(t, h.crashes(), "pay-1 [pay] was killed for lack of memory (OOM), exit code 137 x12")
+	})
+}

@@ -150,7 +150,6 @@ func (s *state) gone(rec *record, now time.Time) {
 		rec.retryAt = s.holdUntil
 		return
 	}
-	s.endSetbacks(rec)
 	rec.retryAt, rec.removed, rec.waking = time.Time{}, true, nil
 	s.noteMember(rec.id, nil) // a slow inspect may have brought it back after followTopology saw the removal
 	s.judgeEnd(rec, rec.last, true, now)
@@ -196,6 +195,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 		s.filterRestored(rec, c)
 	}
 	s.planDormancy(rec, c, now)
+	hasRun := rec.last != nil && rec.last.Started != c.Started // perhaps too briefly for an inspect
 	rec.name, rec.last, rec.removed = c.Name, c, false
 	s.readWaking(rec)
 	s.judgeEnd(rec, c, false, now)
@@ -214,12 +214,18 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	case !c.state.restarting:
 		s.exited(rec, now)
 	default:
-		switch rec.phase.(type) {
-		case *restarting, down:
-		default:
-			rec.enter(&restarting{s.ended(rec), now.Add(s.cfg.RestartGrace)})
+		if _, waits := rec.phase.(*restarting); rec.phase != (down{}) && (!waits || hasRun) {
+			rec.enter(&restarting{s.ended(rec), now.Add(s.restartGrace(c))})
 		}
 	}
+}
+
+// restartGrace is a quarter longer in a crash loop. Docker's longest pause equals the default, and the start takes time too.
+func (s *state) restartGrace(c *inspected) time.Duration {
+	if c.restarts >= loopRestarts {
+		return s.cfg.RestartGrace + s.cfg.RestartGrace/4
+	}
+	return s.cfg.RestartGrace
 }
 
 // updateRunning handles an inspect that shows a running container: it reads the settings again.
@@ -246,11 +252,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		s.log.Info("container did not stop, back in service", "container", labels.ShortID(rec.id), "name", rec.name)
 	}
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
-	before := rec.health.Status
 	rec.updateHealth(c, now)
-	if before == healthy && rec.health.Status == unhealthy {
-		s.noteSetback(rec, now)
-	}
 	s.rebuild(rec, p)
 	rec.ending.starting = s.isStarting(rec, &p.settings)
 	if !isRunning {
@@ -363,7 +365,7 @@ func (s *state) drainTime(l *lifetime) time.Duration {
 // down removes what is registered of the container, which still exists.
 func (s *state) down(rec *record) {
 	literal := func(in labels.Instance) bool { return in.Literal }
-	if l := rec.lifetime(); l != nil && !rec.unstable() && !slices.ContainsFunc(l.settings.Instances, literal) {
+	if l := rec.lifetime(); l != nil && !slices.ContainsFunc(l.settings.Instances, literal) {
 		rec.held = nil // or docker.json would keep every stopped container
 	}
 	rec.enter(down{})

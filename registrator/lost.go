@@ -113,11 +113,6 @@ func (s *state) lostOutput(rec *record, in *labels.Instance) string {
 	return ""
 }
 
-// atLostAddress reports whether d has the verdict that lostOutput needs after a restart.
-func atLostAddress(d berth.ServiceDefinition) bool {
-	return slices.ContainsFunc(d.Checks, func(c *berth.CheckDefinition) bool { return strings.HasPrefix(c.Output, problems.LostAddress) })
-}
-
 // withoutLost takes a lost second address out of the instance, which still serves at its first one.
 func (s *state) withoutLost(rec *record, in labels.Instance) *labels.Instance {
 	if why := s.lost[in.Second]; why != "" {

@@ -42,7 +42,7 @@ func TestLost_OutlastsTheAgentAndTheContainer(t *testing.T) {
 	r := isolated(t, dir, old)
 	inspect(r, web("first", 1000))
 	hostHas(t, r, old)
-	testutil.NoError(t, r.writeOwned(false))
+	testutil.NoError(t, (&ownedFile{dir: dir}).write(r.owned(), true))
 
 	r = isolated(t, dir, old)
 	r.state.forget(inspect(r, web("first", 1000)))
@@ -51,7 +51,7 @@ func TestLost_OutlastsTheAgentAndTheContainer(t *testing.T) {
 	testutil.Equal(t, isLost(rec), false)
 	hostHas(t, r, next)
 	testutil.Equal(t, []bool{isLost(rec), isLost(nat)}, []bool{true, false})
-	testutil.NoError(t, r.writeOwned(false))
+	testutil.NoError(t, (&ownedFile{dir: dir}).write(r.owned(), true))
 
 	r = isolated(t, dir, old)
 	rec = inspect(r, web("second", 1001))

@@ -2,8 +2,6 @@ package registrator
 
 import (
 	"cmp"
-	"context"
-	"log/slog"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -31,10 +29,8 @@ type record struct {
 	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
 	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped
 
-	starts   []time.Time // within flapWindow
-	delayed  time.Time   // too many starts: registered only after this
-	setbacks int         // restarts that nobody asked for, and turns from healthy to unhealthy
-	stableAt time.Time   // then they are forgotten
+	starts  []time.Time // within flapWindow
+	delayed time.Time   // too many starts: registered only after this
 
 	validFrom uint64 // inspects that were sent before this one are out of date
 	failures  int    // of inspects, one after the other
@@ -128,13 +124,10 @@ func (s *state) settle(rec *record, now time.Time) {
 	if due(rec.delayed) {
 		rec.delayed = time.Time{}
 	}
-	if due(rec.stableAt) {
-		s.endSetbacks(rec)
-	}
 	if !onHold {
 		s.setDefs(rec, s.define(rec, now))
 	}
-	own := earliest(rec.retryAt, earliest(rec.delayed, rec.stableAt))
+	own := earliest(rec.retryAt, rec.delayed)
 	if t := earliest(own, earliest(rec.phase.deadline(), rec.nextGate(now))); t.IsZero() {
 		delete(s.timers, rec.id)
 	} else {
@@ -153,7 +146,8 @@ func (s *state) setDefs(rec *record, defs []berth.ServiceDefinition) {
 	for i := range defs {
 		d := &defs[i]
 		if !slices.ContainsFunc(rec.defs, func(o berth.ServiceDefinition) bool { return o.ID == d.ID }) {
-			s.logChange(rec, "registering", "service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
+			s.changes.Changed(d.ID, "registering", "container", labels.ShortID(rec.id), "name", rec.name,
+				"service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
 		}
 	}
 	if len(defs) > 0 {
@@ -165,21 +159,13 @@ func (s *state) setDefs(rec *record, defs []berth.ServiceDefinition) {
 
 func (s *state) logRemoved(rec *record) {
 	for _, d := range rec.defs {
-		s.logChange(rec, "deregistering", "service", d.Name, "id", d.ID)
+		s.changes.Changed(d.ID, "deregistering", "container", labels.ShortID(rec.id), "name", rec.name, "service", d.Name, "id", d.ID)
 	}
-}
-
-func (s *state) logChange(rec *record, msg string, args ...any) {
-	level := slog.LevelInfo
-	if rec.unstable() {
-		level = slog.LevelDebug
-	}
-	s.log.Log(context.Background(), level, msg, append([]any{"container", labels.ShortID(rec.id), "name", rec.name}, args...)...)
 }
 
 // define returns what is to be registered for rec now.
 func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
-	if s.damped(rec) {
+	if s.damped(rec, now) {
 		return critical(rec.defs, "restarting too often")
 	}
 	switch p := rec.phase.(type) {

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,6 +16,7 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/dockerapi"
+	"berth/internal/flap"
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/registrator/internal/proxyprobe"
@@ -34,7 +36,7 @@ type Registrator struct {
 
 	restored   sync.Once
 	restoreErr error
-	written    []byte // the essence of docker.json; belongs to saveLoop
+	dismissed  atomic.Bool // the next save must be synced, since the engine does not know of a dismissal
 
 	mu    sync.Mutex // guards state; the loop holds it while it works, never while it waits
 	state state
@@ -44,6 +46,7 @@ type Registrator struct {
 type shared struct {
 	cfg       Config
 	log       *slog.Logger
+	changes   flap.Log // of instances
 	labels    *labels.Reader
 	clock     engineClock
 	stats     counters
@@ -87,6 +90,7 @@ func New(cfg Config) (*Registrator, error) {
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
 	sh.news, sh.newSocket = newTrigger(), newTrigger()
 	sh.addresses.changed = cfg.AddressChanged
+	sh.changes.Logger = sh.log
 	sh.clock.base = time.Now()
 	sh.loadTopology()
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
@@ -126,6 +130,7 @@ func (r *Registrator) Run(ctx context.Context) error {
 	err = g.Wait()
 	r.trials.Wait()
 	r.unwatchAll()
+	r.changes.Flush()
 	if r.cfg.LeaveOnExit {
 		r.leave()
 	}

@@ -1,12 +1,8 @@
 package registrator
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"syscall"
@@ -43,7 +39,6 @@ type ownedContainer struct {
 	Services []berth.ServiceDefinition
 	Health   health `json:",omitzero"` // 0.2.0 ignores it
 	clues           // 0.4.0 ignores them
-	unstable bool   // see writeOwned
 }
 
 // lockDir keeps other agents from using dir.
@@ -79,7 +74,7 @@ func (r *Registrator) loadOwned() error {
 			"address", r.state.nodeAddr, "remedy", "set the advertise address")
 	}
 	r.mu.Unlock()
-	f, ok, err := datadir.LoadJSON[owned](datadir.Docker.In(r.cfg.DataDir), r.log)
+	f, ok, err := readOwned(r.cfg.DataDir, r.log)
 	var beforeBoot map[string]ownedContainer
 	switch {
 	case !ok:
@@ -122,7 +117,7 @@ func (s *state) filterRestored(rec *record, c *inspected) {
 // loadTopology restores the topology, also after a reboot. DNS needs it before Run, which reports what is wrong with the
 // file.
 func (s *shared) loadTopology() {
-	if f, ok, _ := datadir.LoadJSON[owned](datadir.Docker.In(s.cfg.DataDir), nil); ok {
+	if f, ok, _ := readOwned(s.cfg.DataDir, nil); ok {
 		s.bridges.Store(f.Bridges)
 		s.projects.restore(f.Projects)
 	}
@@ -141,9 +136,11 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 	if r.cfg.DataDir == "" {
 		return nil
 	}
+	file := ownedFile{dir: r.cfg.DataDir}
 	changed, failed := false, false
 	write := func() {
-		err := r.writeOwned(ctx.Err() == nil)
+		mustSync := r.dismissed.Swap(false) || ctx.Err() != nil
+		err := file.write(r.owned(), mustSync)
 		if err != nil && !failed {
 			r.log.Warn("writing docker.json failed, trying again", "err", err)
 		}
@@ -168,56 +165,16 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 	return nil
 }
 
-// writeOwned saves docker.json. While the agent goes on, unstable containers are saved as failed. That is safe to restore
-// through all their ups and downs, which therefore need no write.
-func (r *Registrator) writeOwned(goesOn bool) error {
-	file := datadir.Docker.In(r.cfg.DataDir)
-	f := owned{Version: file.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
+// owned returns what is to be saved.
+func (r *Registrator) owned() owned {
+	f := owned{Version: datadir.Docker.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
 	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()
 	for id, rec := range r.state.records {
-		c := ownedContainer{Name: rec.name, Services: rec.defs, Health: rec.health, clues: rec.clues()}
-		if goesOn && rec.unstable() && !slices.ContainsFunc(rec.defs, atLostAddress) {
-			// Instances that are not registered just now stay too, since they may return and be drained.
-			c.Services, c.unstable = critical(rec.lastDefs, "failed repeatedly before the agent's restart"), true
-			c.PID = 0 // of a run that will be over
-			if c.Health.Status != "" {
-				c.Health = health{Started: c.Health.Started, Status: unhealthy}
-			}
-		}
-		if c.unstable || rec.worthSaving() {
-			f.Containers[id] = c
-		}
-	}
-	r.mu.Unlock()
-	essence, err := json.Marshal(f.essence())
-	if err != nil || goesOn && bytes.Equal(essence, r.written) {
-		return err
-	}
-	r.written = nil // a write that fails may still replace the file
-	if err = file.SaveJSON(f); err == nil {
-		r.written = essence
-	}
-	return err
-}
-
-// essence returns f without what differs between the runs of an unstable container.
-func (f owned) essence() owned {
-	f.Containers, f.Crashes = maps.Clone(f.Containers), slices.Clone(f.Crashes)
-	slices.SortFunc(f.Crashes, func(a, b problems.Crash) int { return cmp.Compare(a.ContainerID, b.ContainerID) })
-	for i := range f.Crashes {
-		if c := &f.Crashes[i]; f.Containers[c.ContainerID].unstable {
-			c.Last, c.Count, c.ExitCode, c.OOM, c.Running = time.Time{}, 0, 0, false, false
-		}
-	}
-	for id, c := range f.Containers {
-		if c.unstable {
-			lasting := ownedContainer{Name: c.Name, clues: clues{Proofs: c.Proofs, Held: c.Held}}
-			for _, d := range c.Services {
-				lasting.Services = append(lasting.Services, berth.ServiceDefinition{ID: d.ID})
-			}
-			f.Containers[id] = lasting
+		if rec.worthSaving() {
+			f.Containers[id] = ownedContainer{Name: rec.name, Services: rec.defs, Health: rec.health, clues: rec.clues()}
 		}
 	}
 	return f

@@ -64,7 +64,6 @@ func (s *state) beginStop(rec *record, p *running, now, until time.Time, logArgs
 		return
 	}
 	if p.stop == nil {
-		s.endSetbacks(rec)
 		p.stop = &stopping{since: now}
 		if len(p.settings.Instances)+len(p.settings.Proxied) > 0 {
 			s.log.Info("container was asked to stop, draining",

@@ -116,6 +116,11 @@ var (
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,
 		recovery: "it is rebuilt from the engine",
 	})
+	DockerRecent = register(Spec{
+		Name: "docker-recent.json", purpose: "changes that docker.json lacks; not synced", since: "0.6.0",
+		Mode: 0o600, Version: 1, versionKey: "Version", corrupt: replace, newer: replace,
+		recovery: "it is rebuilt from the engine",
+	})
 	HostClaims = register(Spec{
 		Name: "host-claims.json", purpose: "owners of contested host names", since: "0.2.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", checksummed: true, corrupt: replace, newer: refuse,

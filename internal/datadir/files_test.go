@@ -22,12 +22,13 @@ var update = flag.Bool("update", false, "write the table of formats in DESIGN.md
 
 // sharedFixtures are kept by the packages that decode them. All others are in testdata.
 var sharedFixtures = map[*Spec]string{
-	Docker:      "../../registrator/testdata/docker-health-v1.json",
-	HostClaims:  "../../daemon/internal/hostclaims/testdata/v1/host-claims.json",
-	Notified:    "../problems/notify/testdata/notified-v1.json",
-	Credentials: "../join/hostcert/testdata/credentials.json",
-	Peers:       "../../daemon/testdata/other-hosts.json",
-	HostDNS:     "../host/hostdns/testdata/2220a5c/host-dns.json",
+	Docker:       "../../registrator/testdata/docker-health-v1.json",
+	DockerRecent: "../../registrator/testdata/docker-recent-v1.json",
+	HostClaims:   "../../daemon/internal/hostclaims/testdata/v1/host-claims.json",
+	Notified:     "../problems/notify/testdata/notified-v1.json",
+	Credentials:  "../join/hostcert/testdata/credentials.json",
+	Peers:        "../../daemon/testdata/other-hosts.json",
+	HostDNS:      "../host/hostdns/testdata/2220a5c/host-dns.json",
 }
 
 func contentOf(t *testing.T, path string) []byte {

@@ -50,7 +50,7 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 
 	// The reboot takes the second address away.
 	h.Sh(run("second", "-p "+next+":8085:8080") + run("third", "-p 8086:8080 -l SERVICE_IP="+next))
-	h.Await(`sed -E 's/"[0-9a-f]{64}":/\n/g' /var/lib/berth/docker.json | grep '"third".*Held....` + next + "'")
+	h.Await(`sed -E 's/"[0-9a-f]{64}":/\n/g' /var/lib/berth/docker*.json | grep '"third".*Held....` + next + "'")
 	h.Reboot()
 	h.Await("berth doctor | grep 'lost " + next + " and has " + h.IP + ": correct PRIVATE_IP'") // Docker could not start it
 	h.Sh(bindAny + "; docker start second floating")
