@@ -3,6 +3,7 @@ package notify
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"time"
 
 	"berth/internal/problems"
@@ -32,7 +33,7 @@ type flap struct {
 	outages    int
 	downtime   time.Duration
 	longestGap time.Duration
-	deployed   map[string]bool // all that ServiceState.Deployed has had
+	deployed   map[string]time.Time // when ServiceState.Deployed last had each
 	flapping   bool
 }
 
@@ -45,7 +46,7 @@ func (all flaps) see(p problems.Problem, now time.Time, delay time.Duration, ser
 	if p.Kind == problems.KindCrash { // A supervisor may create a new container after each crash.
 		key.subject = p.Node + "/" + p.Container
 	}
-	f := cmp.Or(all[key], &flap{began: p.Since, seen: now, deployed: map[string]bool{}})
+	f := cmp.Or(all[key], &flap{began: p.Since, seen: now, deployed: map[string]time.Time{}})
 	f.problem = p
 	if f.open {
 		f.downtime += now.Sub(f.seen)
@@ -97,10 +98,12 @@ func (f *flap) discountRedeploy(services serviceLookup) {
 	states, _ := services()
 	known := len(f.deployed)
 	for _, identity := range states.Of(f.problem.Service).Deployed {
-		f.deployed[identity] = true
+		f.deployed[identity] = f.seen
 	}
 	if states == nil || len(f.deployed) > known {
 		f.outages, f.downtime, f.longestGap, f.began = 1, 0, 0, f.problem.Since
+		// An instance that has been absent for a short time may only be restarting.
+		maps.DeleteFunc(f.deployed, func(_ string, last time.Time) bool { return f.seen.Sub(last) > time.Hour })
 	}
 }
 

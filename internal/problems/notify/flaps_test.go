@@ -192,3 +192,18 @@ func TestFlapping_ACrashLoopStaysCritical(t *testing.T) {
 		d.alternate(2, 20, "", always(down), restarted)
 	})
 }
+
+func TestFlapping_ForgetsReplacedInstances(t *testing.T) {
+	all, now := flaps{}, time.Now()
+	for i := range 1000 {
+		services := func() (problems.ServiceStates, error) {
+			return problems.ServiceStates{"shop": {Deployed: []string{fmt.Sprint(i)}}}, nil
+		}
+		now = now.Add(10 * time.Minute)
+		all.see(shopDown, now, time.Minute, services)
+		all.endUnseen(now.Add(time.Second), time.Minute, services)
+	}
+	if n := len(all[flapKey{shopDown.ID, shopDown.Severity, shopDown.Kind}].deployed); n > 10 {
+		t.Errorf("%d instances are remembered", n)
+	}
+}
