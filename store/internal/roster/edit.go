@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"berth"
@@ -40,6 +41,7 @@ type Edit struct {
 var (
 	errNoCertificates = berth.Invalid("this needs host certificates: run `berth operator certificates enable`")
 	errNoPrimary      = errors.New("this needs the leader of the primary datacenter")
+	errFull           = berth.Rejected("the roster exceeds the limit of a raft entry, 64 MiB: move to a new cluster (docs/limits.md#removed-hosts)")
 )
 
 // Apply makes the change in r.
@@ -107,7 +109,7 @@ func (s *Server) Certify(ctx context.Context, id hostcert.Identity, request []by
 		defer cancel()
 	}
 	edit := Edit{List: &hostcert.Host{Identity: id, Key: key}, Replace: true}
-	if err = s.Edit(ctx, edit); later && errors.Is(err, errNoPrimary) {
+	if err = s.Edit(ctx, edit); later && (errors.Is(err, errNoPrimary) || errors.Is(err, errFull)) {
 		_, err = s.cfg.Credentials.Roster().Edit(edit.Apply)
 	}
 	if err != nil {
@@ -157,6 +159,8 @@ func (s *Server) Edit(ctx context.Context, e Edit) (err error) {
 		})
 	}
 	switch {
+	case err != nil && strings.Contains(err.Error(), "exceeds the limit of a raft entry"): // only the text crosses the network
+		return errFull
 	case err != nil:
 		return fmt.Errorf("%w, %s: %w", errNoPrimary, s.cfg.Self.Primary, err)
 	case out.Refusal == hostcert.ErrRevoked.Error():
