@@ -139,3 +139,20 @@ func TestTrim_AReloadEndsALongInterval(t *testing.T) {
 		requireLogFiles(t, c, 0, 2, 2)
 	})
 }
+
+func TestTrim_ADeadFollowerGetsItsSnapshotWhenItReturns(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c, lead := trimmed(t, 3, store.RaftConfig{})
+		dead := (lead + 1) % 3
+		for _, away := range []time.Duration{60, 63, 66} { // raft's own attempts are 10 s apart
+			c.Kill(dead)
+			overwrite(t, c.Nodes[lead], "k", 40)
+			time.Sleep(away * time.Second)
+			written := raftStat(t, c.Nodes[lead], "last_log_index")
+			c.Start(dead)
+			time.Sleep(2 * time.Second)
+			testutil.Equal(t, raftStat(t, c.Nodes[dead], "applied_index") >= written, true)
+		}
+	})
+}

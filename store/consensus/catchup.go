@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"iter"
 	"math"
 
 	"github.com/hashicorp/raft"
@@ -10,31 +9,28 @@ import (
 // maxAppendBytes bounds one request, which must arrive within raftTimeout even on a slow link.
 const maxAppendBytes = 1 << 20
 
-// parts splits a request into consecutive ones of at most maxAppendBytes, or of one larger entry.
-func parts(req *raft.AppendEntriesRequest) iter.Seq[*raft.AppendEntriesRequest] {
-	return func(yield func(*raft.AppendEntriesRequest) bool) {
-		rest := req
-		for n := fitting(rest.Entries); n < len(rest.Entries); n = fitting(rest.Entries) {
-			head, tail := *rest, *rest
-			head.Entries, tail.Entries = rest.Entries[:n], rest.Entries[n:]
-			tail.PrevLogEntry, tail.PrevLogTerm = head.Entries[n-1].Index, head.Entries[n-1].Term
-			if !yield(&head) {
-				return
+// parts splits a request into consecutive ones of at most maxAppendBytes, or of one larger entry, and sends them until one fails.
+func (l *Log) parts(req *raft.AppendEntriesRequest, send func(*raft.AppendEntriesRequest) (more bool, err error)) error {
+	part, size := *req, 0
+	part.Entries = make([]*raft.Log, 0, len(req.Entries))
+	for i, e := range req.Entries {
+		if e.Type == raft.LogCommand && e.Data == nil { // see rewindableLog.GetLog
+			e = new(raft.Log)
+			if err := l.logs.GetLog(req.Entries[i].Index, e); err != nil {
+				return err
 			}
-			rest = &tail
 		}
-		yield(rest)
-	}
-}
-
-func fitting(entries []*raft.Log) int {
-	size := 0
-	for i, e := range entries {
 		if size += len(e.Data); size > maxAppendBytes && i > 0 {
-			return i
+			if more, err := send(new(part)); !more {
+				return err
+			}
+			part.PrevLogEntry, part.PrevLogTerm = req.Entries[i-1].Index, req.Entries[i-1].Term
+			part.Entries, size = nil, len(e.Data)
 		}
+		part.Entries = append(part.Entries, e)
 	}
-	return len(entries)
+	_, err := send(&part)
+	return err
 }
 
 // noteFollower records after which entry the replication to a follower goes on, and in which term. A follower whose last

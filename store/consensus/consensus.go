@@ -116,6 +116,7 @@ type Log struct {
 
 	rewindable  rewindableLog              // logs, as raft sees them
 	followers   sync.Map                   // a Position by raft.ServerID, see noteFollower
+	untrimmed   atomic.Int64               // bytes, see trimMemory
 	rounds      rounds                     // of Verify
 	barrierTerm atomic.Uint64              // the last term in which this server led and had applied all earlier entries
 	diverged    atomic.Pointer[divergence] // why Stop sets the files aside
@@ -193,7 +194,7 @@ func (l *Log) start(rc *raft.Config) error {
 	}
 	l.identity.opened = time.Now()
 	guarded := raftTransport{l.trans, l}
-	l.rewindable.LogStore = l.logs
+	l.rewindable.LogStore, l.rewindable.raft = l.logs, &l.raft
 	r, err := raft.NewRaft(rc, l.opt.Machine, &l.rewindable, ballots{l.stable, l}, l.snaps, guarded)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
@@ -240,6 +241,9 @@ func (l *Log) Run(ctx context.Context) error {
 // Propose puts a command into the log, waits until the command has been applied here, and returns the machine's result.
 // berth.ErrNotLeader means that the command was surely not written.
 func (l *Log) Propose(ctx context.Context, data []byte) (command.Result, error) {
+	if l.disk == nil && l.untrimmed.Add(int64(len(data))) > cacheBytes {
+		l.trimMemory()
+	}
 	return l.batch.propose(ctx, data)
 }
 

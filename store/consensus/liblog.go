@@ -84,12 +84,13 @@ func (l *libLogger) Warn(msg string, args ...any) {
 func (l *libLogger) Error(msg string, args ...any) {
 	level := slog.LevelWarn
 	switch msg {
-	case "failed to accept connection", "failed to decode incoming command", "failed to flush response":
+	case "failed to accept connection", "failed to decode incoming command", "failed to flush response",
+		"failed to install snapshot": // "failed to send snapshot to" follows, with the same error
 		level = slog.LevelDebug
 	case "peer has newer term, stopping replication":
 		level = slog.LevelInfo
 	}
-	if slices.ContainsFunc(args, closedHere) {
+	if slices.ContainsFunc(args, closedHere) || slices.Contains(args, any(raft.ErrLogNotFound)) { // raft then sends a snapshot
 		level = slog.LevelDebug
 	}
 	if peer := peerOf(args); peer != "" && level == slog.LevelWarn {

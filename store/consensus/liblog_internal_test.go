@@ -21,6 +21,9 @@ func TestLibLogger_WarnsOnceOfASilentServer(t *testing.T) {
 			for range seconds {
 				log.Error("failed to heartbeat to", "peer", raft.ServerAddress("a:8300"))
 				log.Error("failed to appendEntries to", "peer", raft.Server{Address: "a:8300"})
+				log.Error("failed to get log", "index", 7, "error", raft.ErrLogNotFound)
+				log.Error("failed to install snapshot", "peer", raft.ServerID("a"))
+				log.Error("failed to send snapshot to", "peer", raft.Server{Address: "a:8300"})
 				log.Warn("unable to get address for server")
 				time.Sleep(time.Second)
 			}

@@ -14,18 +14,26 @@ import (
 // rewindableLog is the log as raft sees it.
 type rewindableLog struct {
 	raft.LogStore
-	end atomic.Uint64 // the true last index during a rewind, else 0
+	raft *atomic.Pointer[raft.Raft]
+	end  atomic.Uint64 // the true last index during a rewind, else 0
 }
 
 func (w *rewindableLog) rewinds(index uint64) bool { return index != 0 && w.end.Load() == index }
 
-// GetLog gives the last entry another term during a rewind, so that raft replaces it.
+// GetLog gives the last entry another term during a rewind, so that raft replaces it. It withholds the data of large applied
+// commands, which raft only sends: it would hold maxBatchEntries of them for each slow follower. Log.parts reads them when due.
 func (w *rewindableLog) GetLog(index uint64, into *raft.Log) error {
 	if w.rewinds(index) {
 		*into = raft.Log{Index: index, Type: raft.LogNoop}
 		return nil
 	}
-	return w.LogStore.GetLog(index, into)
+	r := w.raft.Load()
+	applied := r != nil && index <= r.AppliedIndex() // before the read, so that the entry is final
+	err := w.LogStore.GetLog(index, into)
+	if applied && into.Type == raft.LogCommand && len(into.Data) > cacheBytes/maxBatchEntries {
+		into.Data = nil
+	}
+	return err
 }
 
 // DeleteRange removes entries at one end of the log.

@@ -3,6 +3,8 @@ package consensus
 import (
 	"errors"
 	"io"
+	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -127,15 +129,12 @@ func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 	if isHeartbeat(req) {
 		return t.appendPart(id, addr, req, resp)
 	}
-	for part := range parts(req) {
+	return t.log.parts(req, func(part *raft.AppendEntriesRequest) (bool, error) {
 		err := t.appendPart(id, addr, part, resp)
 		accepted := err == nil && resp.Success
 		t.log.noteFollower(id, Position{req.Term, req.PrevLogEntry}, accepted)
-		if !accepted {
-			return err
-		}
-	}
-	return nil
+		return accepted, err
+	})
 }
 
 func (t raftTransport) appendPart(id raft.ServerID, addr raft.ServerAddress,
@@ -154,7 +153,8 @@ func (t raftTransport) appendPart(id raft.ServerID, addr raft.ServerAddress,
 	return err
 }
 
-// InstallSnapshot sends a snapshot.
+// InstallSnapshot sends a snapshot. It waits for a follower that is down, until the request is outdated: after each failure,
+// raft would pause for up to 10 s and read the whole snapshot again.
 func (t raftTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress,
 	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
@@ -162,8 +162,17 @@ func (t raftTransport) InstallSnapshot(id raft.ServerID, addr raft.ServerAddress
 	defer func() { t.log.noteFollower(id, at, resp.Success) }()
 	// The response to a snapshot does not say who gave it, but that to a heartbeat does.
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: req.RPCHeader, Term: req.Term}
-	if err := t.AppendEntries(id, addr, heartbeat, new(raft.AppendEntriesResponse)); err != nil {
-		return err
+	probe := func() error { return t.AppendEntries(id, addr, heartbeat, new(raft.AppendEntriesResponse)) }
+	servers := t.log.configuration()
+	for err := probe(); err != nil; err = probe() {
+		t.log.noteFollower(id, at, false)
+		time.Sleep(baseHeartbeat / 2)
+		leads := t.log.Leads() && t.log.raft.Load().CurrentTerm() == req.Term
+		member := slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id && s.Address == addr })
+		newest := t.log.disk != nil && t.log.disk.snaps.newestIndex() == req.LastLogIndex
+		if !leads || !member || !newest || !slices.Equal(servers, t.log.configuration()) {
+			return err
+		}
 	}
 	t.log.noteFollower(id, at, true)
 	return t.NetworkTransport.InstallSnapshot(id, addr, seal(t.log, id, req), resp, data)
@@ -217,11 +226,10 @@ type sealedPipeline struct {
 func (p sealedPipeline) AppendEntries(
 	req *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse,
 ) (last raft.AppendFuture, err error) {
-	for part := range parts(req) {
-		if last, err = p.AppendPipeline.AppendEntries(seal(p.log, p.to, part), new(raft.AppendEntriesResponse)); err != nil {
-			break
-		}
-	}
+	err = p.log.parts(req, func(part *raft.AppendEntriesRequest) (more bool, err error) {
+		last, err = p.AppendPipeline.AppendEntries(seal(p.log, p.to, part), new(raft.AppendEntriesResponse))
+		return err == nil, err
+	})
 	p.log.noteFollower(p.to, Position{req.Term, req.PrevLogEntry}, err == nil)
 	return last, err
 }

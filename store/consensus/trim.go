@@ -78,6 +78,25 @@ func (l *Log) trim(ctx context.Context, s Settings) (done bool, err error) {
 	return upTo == excess, err
 }
 
+// trimMemory replaces a lone server's log in memory by a snapshot. The next one is due after writes of its size plus cacheBytes.
+func (l *Log) trimMemory() {
+	l.untrimmed.Store(0)
+	if s := l.settings(); s.HasThreshold || s.HasInterval || s.HasTrailingLogs || !l.Alone() {
+		return
+	}
+	l.restoring.Lock() // there is only one snapshot in memory, and a restore needs its own
+	defer l.restoring.Unlock()
+	taken := l.raft.Load().Snapshot()
+	if l.wait(taken) != nil {
+		return // raft has logged it
+	}
+	first, _ := l.logs.FirstIndex() // memory does not fail
+	if meta, _, err := taken.Open(); err == nil && first > 0 {
+		l.untrimmed.Add(-meta.Size)
+		_ = l.logs.DeleteRange(first, meta.Index-1)
+	}
+}
+
 // snapshot does not outlast ctx, because raft may be waiting for a failed disk until Stop.
 func (l *Log) snapshot(ctx context.Context) error {
 	result := make(chan error, 1)
