@@ -1,8 +1,11 @@
 package registrator
 
 import (
+	"fmt"
 	"sync/atomic"
 	"time"
+
+	"berth/internal/host/boot"
 )
 
 const (
@@ -47,14 +50,6 @@ func (c *engineClock) steady(stamp time.Time) time.Time {
 	return t
 }
 
-// datable replaces a result of steady whose age is not known by now, so that it can be shown.
-func datable(t, now time.Time) time.Time {
-	if now.Sub(t) > longAgo/4 {
-		return now
-	}
-	return t
-}
-
 func (c *engineClock) inFuture(stamp time.Time) bool {
 	return stamp.Sub(c.stamp(time.Now())) > 3*clockSlack
 }
@@ -62,10 +57,26 @@ func (c *engineClock) inFuture(stamp time.Time) bool {
 // started converts the start of a container. The age of its process reveals a step that the agent has not witnessed.
 func (c *engineClock) started(stamp time.Time, pid int, id string) time.Time {
 	t := c.steady(stamp)
-	if age, ok := processAge(pid, id); ok && (time.Since(t)-age).Abs() > time.Minute {
+	start, ok := boot.ProcessStart(fmt.Sprint("/proc/", pid))
+	if age := boot.Uptime() - start; ok && inCgroup(pid, id) && (time.Since(t)-age).Abs() > time.Minute {
 		return time.Now().Add(-age)
 	}
 	return t
+}
+
+// convertSaved converts a time of a crash in docker.json. One of this boot follows the steps that the agent has missed.
+// Any other keeps its date, because the steps of this boot say nothing about it.
+func (s *state) convertSaved(stamp time.Time) time.Time {
+	age := time.Since(boot.Began.Add(stamp.Sub(s.booted)))
+	if s.booted.IsZero() || age < -clockSlack || age > time.Since(boot.Began).Abs() { // simulated time precedes the boot
+		t := s.clock.steady(stamp)
+		s.dates[t] = stamp
+		return t
+	}
+	if step := s.clock.stamp(boot.Began).Sub(s.booted); step.Abs() > 3*clockSlack {
+		stamp = stamp.Add(step)
+	}
+	return s.clock.steady(stamp)
 }
 
 // convertTimes sets the monotonic times of c. A timestamp is converted only once, as the clock may be stepped later.

@@ -1,8 +1,10 @@
 package registrator_test
 
 import (
+	"bytes"
 	"fmt"
-	"strings"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -12,9 +14,10 @@ import (
 	"berth/registrator/enginetest"
 )
 
+const to1970 = time.Minute - 946684800*time.Second // fake time begins in 2000
+
 // withWrongClock runs f with an engine whose clock is wrong until f calls correct, which may also restart the agent.
 func withWrongClock(t *testing.T, f func(t *testing.T, h *harness, correct func())) {
-	const to1970 = time.Minute - 946684800*time.Second // fake time begins in 2000
 	for name, off := range map[string]time.Duration{"ahead": 2 * time.Hour, "behind": -2 * time.Hour, "1970": to1970} {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", restart ", restart), func(t *testing.T) {
@@ -78,9 +81,8 @@ func TestClockStep_CrashesAreCountedAndClosed(t *testing.T) {
 		h.web("pay-2", "1002", func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "pay" })
 		h.pass(9 * time.Minute)
 		testutil.Equal(t, h.crashes(), "again [again] exited with code 1 x2 running")
-		if crash := h.reg.Crashes()[0]; strings.HasSuffix(t.Name(), "restart_false") { // else the agent has missed the step
-			testutil.Equal(t, crash.Last.Sub(crash.Since).Round(time.Hour), time.Duration(0))
-		}
+		crash := h.reg.Crashes()[0]
+		testutil.Equal(t, crash.Last.Sub(crash.Since).Round(time.Hour), time.Duration(0))
 		h.pass(2 * time.Minute)
 		testutil.Equal(t, h.crashes(), "")
 	})
@@ -130,4 +132,51 @@ func TestClockStep_PodmanIsAskedForEventsAgain(t *testing.T) {
 		h.pass(time.Minute)
 		testutil.Equal(t, h.eng.Requests("events"), 2)
 	})
+}
+
+func TestClockStep_CrashOutlastsABootIn1970(t *testing.T) {
+	for _, missed := range []bool{false, true} {
+		t.Run(fmt.Sprint("step missed ", missed), func(t *testing.T) {
+			dir := t.TempDir()
+			withDir := func(c *registrator.Config) { c.DataDir = dir }
+			bubble(t, nil, withDir, func(t *testing.T, h *harness) {
+				defer func() { h.end() }()
+				replica := func(c *enginetest.Container) { c.Labels["SERVICE_NAME"] = "pay" }
+				crashed, stopped := h.web("pay", "1000"), h.web("stopped", "1001", replica)
+				h.web("running", "1002", replica)
+				h.pass(time.Minute)
+				h.eng.Stop(stopped)
+				h.eng.Die(crashed, 1, false)
+				since := time.Now()
+				stillOpen := func() {
+					t.Helper()
+					h.pass(time.Minute)
+					testutil.Equal(t, h.crashes(), "pay [pay] exited with code 1 x1")
+					testutil.Equal(t, h.reg.Crashes()[0].Since.Sub(since).Round(time.Second), time.Duration(0))
+				}
+				stillOpen()
+				h.end()
+				file := filepath.Join(dir, "docker.json")
+				saved, err := os.ReadFile(file)
+				testutil.NoError(t, err)
+				testutil.NoError(t, os.Remove(file+".sum"))
+				testutil.NoError(t, os.WriteFile(file, bytes.Replace(saved, []byte(`"BootID":"`), []byte(`"BootID":"x`), 1), 0o600))
+
+				h.eng.SetClock(to1970)
+				h = startHarness(t, h.eng, withDir)
+				h.pass(time.Minute)
+				h.eng.SetClock(0)
+				if missed {
+					h.end()
+					h = startHarness(t, h.eng, withDir)
+				}
+				stillOpen()
+				h.eng.Start(stopped)
+				stillOpen()
+				h.web("successor", "1003", replica)
+				h.pass(time.Second)
+				testutil.Equal(t, h.crashes(), "")
+			})
+		})
+	}
 }

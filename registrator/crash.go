@@ -174,7 +174,7 @@ const exitKilled = 137
 func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) {
 	crash := problems.Crash{
 		ContainerID: rec.id, Container: c.Name, AutoRemove: c.autoRemove,
-		ExitCode: end.code, OOM: end.oom, Since: datable(end.at, now), Last: end.at, Count: 1,
+		ExitCode: end.code, OOM: end.oom, Since: end.at, Last: end.at, Count: 1,
 		Services: s.servicesOf(rec, c),
 	}
 	if old := s.crashes[rec.id]; old != nil {
@@ -188,6 +188,9 @@ func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) 
 }
 
 func (s *state) addCrash(crash *problems.Crash, c *inspected) {
+	if s.clock.inFuture(c.stamps.finished) {
+		s.dates[c.state.finished] = c.stamps.finished
+	}
 	s.crashes[crash.ContainerID] = crash
 	s.closeReplaced(c, crash.Services)
 	s.dropOldestCrash()
@@ -217,7 +220,7 @@ func serviceNames(defs []berth.ServiceDefinition) (names []string) {
 // else the oldest.
 func (s *state) closeReplaced(c *inspected, services []string) {
 	open := slices.DeleteFunc(s.sortedCrashes(), func(crash problems.Crash) bool {
-		return !replaces(c, services, &crash)
+		return !s.replaces(c, services, &crash)
 	})
 	if len(open) == 0 {
 		return
@@ -243,9 +246,13 @@ func hasService(crash *problems.Crash, oneOf []string) bool {
 }
 
 // replaces reports whether c was created after a crash, and has the name or a service of its container.
-func replaces(c *inspected, services []string, crash *problems.Crash) bool {
+func (s *state) replaces(c *inspected, services []string, crash *problems.Crash) bool {
 	shared := hasService(crash, services) && !slices.Contains(crash.NotReplacedBy, c.Name)
-	successor := c.ID != crash.ContainerID && c.created.After(crash.Last) && !c.OneOff() &&
+	later := c.created.After(crash.Last)
+	if date, ok := s.dates[crash.Last]; ok { // the clock may have been set since that was converted
+		later = s.clock.steady(c.stamps.created).After(s.clock.steady(date))
+	}
+	successor := c.ID != crash.ContainerID && later && !c.OneOff() &&
 		!slices.Contains(crash.NotReplacedBy, c.ID)
 	return successor && (shared || c.Name == crash.Container)
 }
@@ -278,7 +285,9 @@ func (s *state) stampedCrashes() []problems.Crash {
 	all := s.sortedCrashes()
 	if !s.connectedAt.IsZero() {
 		for i := range all {
-			all[i].Since, all[i].Last = s.clock.stamp(all[i].Since), s.clock.stamp(all[i].Last)
+			c := &all[i]
+			c.Since = cmp.Or(s.dates[c.Since], s.clock.stamp(c.Since))
+			c.Last = cmp.Or(s.dates[c.Last], s.clock.stamp(c.Last))
 		}
 	}
 	return all

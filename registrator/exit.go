@@ -1,14 +1,10 @@
 package registrator
 
 import (
-	"bytes"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"time"
-
-	"berth/internal/host/boot"
 )
 
 // An engine reports the end of a container after it has cleaned up, tens of milliseconds later. Where the agent sees the
@@ -55,16 +51,4 @@ func (r *Registrator) unwatchAll() {
 func inCgroup(pid int, id string) bool {
 	group, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid)) // a process that is hidden proves nothing
 	return strings.Contains(string(group), id)
-}
-
-// processAge returns for how long a container's process has existed, if the agent can see it.
-func processAge(pid int, id string) (time.Duration, bool) {
-	const startField, tick = 19, 10 * time.Millisecond        // see proc_pid_stat(5); fields are counted after the name
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid)) // a hidden process has no fields
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	if len(fields) <= startField || !inCgroup(pid, id) {
-		return 0, false
-	}
-	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
-	return boot.Uptime() - time.Duration(ticks)*tick, err == nil && ticks > 0
 }

@@ -35,13 +35,20 @@ func (s *state) planDormancy(rec *record, c *inspected, now time.Time) {
 	}
 }
 
-// compareDormant asks for an inspect of the dormant containers that are gone or have another exit code.
+// compareDormant asks for an inspect of the dormant containers that are gone or have another exit code. A failed start
+// may leave any code but 0 as it is, so a few containers of services with such a code are inspected too.
 func (s *state) compareDormant(statuses allStatuses, now time.Time) {
+	samples := 16 // the order of the map is random, so each has its turn
 	for id, rec := range s.records {
 		status, exists := statuses[id]
 		var code int
 		_, err := fmt.Sscanf(status, "Exited (%d)", &code)
-		if rec.dormant(now) && (!exists || err == nil && code != rec.last.state.exitCode) {
+		switch {
+		case !rec.dormant(now):
+		case !exists || err == nil && code != rec.last.state.exitCode:
+			s.enqueue(id)
+		case code != 0 && len(rec.defs)+len(rec.lastDefs) > 0 && samples > 0:
+			samples--
 			s.enqueue(id)
 		}
 	}
@@ -92,7 +99,7 @@ func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
 // hasSuccessor reports whether a running container has replaced that of crash already.
 func (s *state) hasSuccessor(crash *problems.Crash) bool {
 	for _, rec := range s.records {
-		if rec.running() && replaces(rec.lifetime().c, serviceNames(rec.defs), crash) {
+		if rec.running() && s.replaces(rec.lifetime().c, serviceNames(rec.defs), crash) {
 			return true
 		}
 	}

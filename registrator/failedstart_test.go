@@ -1,6 +1,7 @@
 package registrator_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -159,5 +160,22 @@ func TestStopped_AreNotInspectedForEver(t *testing.T) {
 		h.want("without events", sid("started"))
 		testutil.Equal(t, len(h.reg.Explain("")), 2)
 		testutil.Equal(t, h.crashes(), "failed [failed] could not be started: no such volume x1")
+	})
+}
+
+func TestFailedStart_LongAfterAStopWithAnExitCode(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		var id string
+		for i := range 40 {
+			id = h.web(fmt.Sprint("pay", i), "80")
+			h.pass(time.Second)
+			h.eng.Die(id, 143, false)
+		}
+		h.pass(3 * time.Hour)
+		inspects := h.eng.Requests("inspect")
+		h.eng.FailStart(id, "port is taken")
+		h.pass(10 * time.Hour)
+		testutil.Equal(t, h.crashes(), "pay39 [pay39] could not be started: port is taken x1")
+		testutil.Equal(t, h.eng.Requests("inspect")-inspects, 120*16)
 	})
 }

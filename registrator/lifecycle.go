@@ -214,18 +214,14 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	case !c.state.restarting:
 		s.exited(rec, now)
 	default:
+		grace := s.cfg.RestartGrace
+		if c.restarts >= loopRestarts { // Docker's longest pause equals the default, and the start takes time too
+			grace += grace / 4
+		}
 		if _, waits := rec.phase.(*restarting); rec.phase != (down{}) && (!waits || hasRun) {
-			rec.enter(&restarting{s.ended(rec), now.Add(s.restartGrace(c))})
+			rec.enter(&restarting{s.ended(rec), now.Add(grace)})
 		}
 	}
-}
-
-// restartGrace is a quarter longer in a crash loop. Docker's longest pause equals the default, and the start takes time too.
-func (s *state) restartGrace(c *inspected) time.Duration {
-	if c.restarts >= loopRestarts {
-		return s.cfg.RestartGrace + s.cfg.RestartGrace/4
-	}
-	return s.cfg.RestartGrace
 }
 
 // updateRunning handles an inspect that shows a running container: it reads the settings again.

@@ -31,7 +31,8 @@ type owned struct {
 	Bridges  *berth.Bridges            `json:",omitempty"`
 	Projects map[string]*projectMember `json:",omitempty"` // by container ID
 
-	Init string `json:",omitempty"` // see initName; 0.4.0 ignores it
+	Init   string    `json:",omitempty"` // see initName; 0.4.0 ignores it
+	Booted time.Time `json:",omitzero"`  // by the same clock as Crashes; 0.5.0 ignores it
 }
 
 type ownedContainer struct {
@@ -82,13 +83,14 @@ func (r *Registrator) loadOwned() error {
 	case f.BootID != boot.Current().Kernel:
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
 		f.Containers, beforeBoot = nil, f.Containers
+		f.Booted = time.Time{}
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &r.state
-	s.engineID = f.Engine
+	s.engineID, s.booted = f.Engine, f.Booted
 	s.loaded, s.changed = true, true
 	for id, c := range beforeBoot { // one that a power cut has ended for good is a crash
 		rec := s.record(id)
@@ -172,6 +174,9 @@ func (r *Registrator) owned() owned {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()
+	if f.Booted = r.state.booted; !r.state.connectedAt.IsZero() {
+		f.Booted = r.clock.stamp(boot.Began)
+	}
 	for id, rec := range r.state.records {
 		if rec.worthSaving() {
 			f.Containers[id] = ownedContainer{Name: rec.name, Services: rec.defs, Health: rec.health, clues: rec.clues()}

@@ -27,6 +27,8 @@ type state struct {
 	seen       seenEvents
 	warned     map[string]bool            // what logOnce has logged
 	crashes    map[string]*problems.Crash // by container ID; they may outlive the record
+	dates      map[time.Time]time.Time    // the timestamps of crashes of unknown age, by their converted times
+	booted     time.Time                  // from docker.json; zero: that is of another boot
 
 	loaded    bool            // docker.json said what was registered
 	synced    bool            // every container of the first list has been inspected
@@ -78,6 +80,7 @@ func newState(sh *shared) state {
 	return state{
 		shared: sh, records: map[string]*record{}, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{}, warned: map[string]bool{},
 		crashes:      map[string]*problems.Crash{},
+		dates:        map[time.Time]time.Time{},
 		held:         map[netip.Addr]bool{},
 		inspectQueue: inspectQueue{queued: map[string]bool{}, repeat: map[string]bool{}, inflight: map[string]uint64{}},
 		listState:    listState{keys: map[string]string{}, lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}},
@@ -180,7 +183,7 @@ func (s *state) engineConnected(m connected, now time.Time) {
 	}
 	if s.connectedAt.IsZero() { // the times from docker.json could not be converted without the engine's clock
 		for _, crash := range s.crashes {
-			crash.Since, crash.Last = datable(s.clock.steady(crash.Since), now), s.clock.steady(crash.Last)
+			crash.Since, crash.Last = s.convertSaved(crash.Since), s.convertSaved(crash.Last)
 		}
 	}
 	s.eng, s.info, s.lostErr, s.connectedAt = m.eng, m.info, nil, now

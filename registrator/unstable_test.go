@@ -37,12 +37,6 @@ func TestUnstable_LetsDiskAndLogRest(t *testing.T) {
 		"crash every 5 s":  {crash(time.Second, 4*time.Second), 0},
 		"crash every 11 s": {crash(time.Second, 10*time.Second), 2},
 		"longest back-off": {crash(61*time.Second, 2*time.Second), 2},
-		"runs too short for an inspect": {func(h *harness, id string) {
-			h.eng.Change(id, func(c *enginetest.Container) { c.StartedAt = time.Now() })
-			h.eng.Die(id, 1, true)
-			h.pass(45 * time.Second)
-			testutil.Equal(h.t, len(h.rec.describe()), 1)
-		}, 0},
 		"flapping": {func(h *harness, id string) {
 			for _, status := range []string{"unhealthy", "healthy"} {
 				h.eng.SetHealth(id, status, time.Now().String())
@@ -80,7 +74,7 @@ func TestUnstable_WhatTheNextAgentFinds(t *testing.T) {
 		want    []string
 		crashes string
 	}{
-		"crashed":    {func(h *harness, id string) { h.eng.Die(id, 1, true) }, []string{sid("web") + " critical/restarting"}, crashed + "7"},
+		"crashed":    {func(h *harness, id string) { h.eng.Die(id, 1, true) }, []string{sid("web") + " critical/restarting too often"}, crashed + "7"},
 		"dismissed":  {func(h *harness, id string) { h.reg.DismissCrash(id) }, []string{sid("web")}, ""},
 		"stopped":    {func(h *harness, id string) { h.eng.Stop(id) }, nil, ""},
 		"removed":    {func(h *harness, id string) { h.eng.Remove(id) }, nil, ""},
@@ -208,4 +202,17 @@ func TestLoop_PowerCut(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLoop_RunsTooShortForAnInspect(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		id := h.web("web", "1000")
+		h.pass(time.Second)
+		for range 5 {
+			h.eng.Change(id, func(c *enginetest.Container) { c.StartedAt, c.Restarting = time.Now(), false })
+			h.eng.Die(id, 1, true)
+			h.pass(45 * time.Second)
+			h.want("in back-off", sid("web")+" critical/restarting")
+		}
+	})
 }

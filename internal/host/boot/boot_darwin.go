@@ -2,8 +2,8 @@ package boot
 
 import "golang.org/x/sys/unix"
 
-// On macOS this clock goes on during sleep, unlike CLOCK_UPTIME_RAW.
-const uptimeClock = unix.CLOCK_MONOTONIC_RAW
+// On macOS only the first of these clocks goes on during sleep.
+const uptimeClock, goClock = unix.CLOCK_MONOTONIC_RAW, unix.CLOCK_UPTIME_RAW
 
 func kernelID() string {
 	id, _ := unix.Sysctl("kern.bootsessionuuid")

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const uptimeClock = unix.CLOCK_BOOTTIME
+const uptimeClock, goClock = unix.CLOCK_BOOTTIME, unix.CLOCK_MONOTONIC
 
 func kernelID() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")

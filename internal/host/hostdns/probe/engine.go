@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/host/boot"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/resolvconf"
 	"berth/internal/host/sockets"
@@ -46,18 +47,13 @@ func Dockerds(h *hostdns.Host) (found []Dockerd) {
 	return found
 }
 
-// Age is the time since the process started; see proc_pid_stat(5).
+// Age is the time since the process started.
 func (d Dockerd) Age() (_ time.Duration, ok bool) {
-	const startField, ticksPerSecond = 21, 100
-	stat, _ := os.ReadFile(d.dir + "/stat")
+	start, ok := boot.ProcessStart(d.dir)
 	text, _ := os.ReadFile(filepath.Dir(d.dir) + "/uptime")
-	fields := strings.Fields(string(stat))
-	var uptime float64
-	if _, err := fmt.Sscan(string(text), &uptime); err != nil || len(fields) <= startField {
-		return 0, false
-	}
-	ticks, err := strconv.ParseFloat(fields[startField], 64)
-	return time.Duration((uptime - ticks/ticksPerSecond) * float64(time.Second)), err == nil
+	seconds, _, _ := strings.Cut(string(text), " ")
+	uptime, err := time.ParseDuration(seconds + "s")
+	return uptime - start, ok && err == nil
 }
 
 // Engine is what `docker inspect` shows.
