@@ -146,7 +146,8 @@ func (s *state) setDefs(rec *record, defs []berth.ServiceDefinition) {
 	for i := range defs {
 		d := &defs[i]
 		if !slices.ContainsFunc(rec.defs, func(o berth.ServiceDefinition) bool { return o.ID == d.ID }) {
-			s.changes.Changed(d.ID, "registering", "container", labels.ShortID(rec.id), "name", rec.name, "service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
+			s.changes.Changed(d.ID, "registering", "container", labels.ShortID(rec.id), "name", rec.name,
+				"service", d.Name, "id", d.ID, "address", d.Address, "port", d.Port)
 		}
 	}
 	if len(defs) > 0 {

@@ -82,8 +82,7 @@ func (r *Registrator) loadOwned() error {
 		return err // what the catalog has stays until the first pass is complete
 	case f.BootID != boot.Current().Kernel:
 		r.log.Info("the host was restarted, the services of its former containers are removed", "containers", len(f.Containers))
-		f.Containers, beforeBoot = nil, f.Containers
-		f.Booted = time.Time{}
+		f.Booted, f.Containers, beforeBoot = time.Time{}, nil, f.Containers
 	case f.Node != r.cfg.Node:
 		r.log.Info("the node has another name now, its services are registered again", "before", f.Node)
 	}

@@ -74,7 +74,8 @@ func TestUnstable_WhatTheNextAgentFinds(t *testing.T) {
 		want    []string
 		crashes string
 	}{
-		"crashed":    {func(h *harness, id string) { h.eng.Die(id, 1, true) }, []string{sid("web") + " critical/restarting too often"}, crashed + "7"},
+		"crashed": {func(h *harness, id string) { h.eng.Die(id, 1, true) },
+			[]string{sid("web") + " critical/restarting too often"}, crashed + "7"},
 		"dismissed":  {func(h *harness, id string) { h.reg.DismissCrash(id) }, []string{sid("web")}, ""},
 		"stopped":    {func(h *harness, id string) { h.eng.Stop(id) }, nil, ""},
 		"removed":    {func(h *harness, id string) { h.eng.Remove(id) }, nil, ""},
