@@ -215,8 +215,8 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 		s.exited(rec, now)
 	default:
 		grace := s.cfg.RestartGrace
-		if c.restarts >= loopRestarts { // Docker's longest pause equals the default, and the start takes time too
-			grace += grace / 4
+		if c.restarts >= loopRestarts && grace == time.Minute { // Docker's longest pause, after which the start takes time too
+			grace += 15 * time.Second
 		}
 		if _, waits := rec.phase.(*restarting); rec.phase != (down{}) && (!waits || hasRun) {
 			rec.enter(&restarting{s.ended(rec), now.Add(grace)})
