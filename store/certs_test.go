@@ -49,6 +49,10 @@ func keyed(t *testing.T, datacenters ...testcluster.Options) (all []*testcluster
 	for i, c := range all {
 		c.WaitVoters(datacenters[i].Servers, 30*time.Second)
 		for _, n := range c.Nodes {
+			// Gossip may miss one of many simultaneous joins. The first full exchange repairs that, after 30 to 60 s.
+			testutil.Eventually(t, 2*time.Minute, 25*time.Millisecond, func() error {
+				return holds(len(n.Members(false)) >= len(c.Nodes), "all joins at "+n.Name)
+			})
 			seesAlive(t, n, len(c.Nodes))
 			settles(t, func() error { return holds(n.Addr() == "" || len(n.Datacenters()) == len(all), "the federation") })
 		}
