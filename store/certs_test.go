@@ -29,6 +29,12 @@ func settles(t *testing.T, check func() error) {
 	testutil.Eventually(t, 30*time.Second, 25*time.Millisecond, check)
 }
 
+// spreads is for news that must reach all hosts. Gossip may miss one, and its first full exchange comes after 30 to 60 s.
+func spreads(t *testing.T, check func() error) {
+	t.Helper()
+	testutil.Eventually(t, 2*time.Minute, 25*time.Millisecond, check)
+}
+
 // keyed starts federated datacenters that share a gossip key. The first is dc1, the primary one.
 func keyed(t *testing.T, datacenters ...testcluster.Options) (all []*testcluster.Cluster) {
 	t.Helper()
@@ -49,8 +55,7 @@ func keyed(t *testing.T, datacenters ...testcluster.Options) (all []*testcluster
 	for i, c := range all {
 		c.WaitVoters(datacenters[i].Servers, 30*time.Second)
 		for _, n := range c.Nodes {
-			// Gossip may miss one of many simultaneous joins. The first full exchange repairs that, after 30 to 60 s.
-			testutil.Eventually(t, 2*time.Minute, 25*time.Millisecond, func() error {
+			spreads(t, func() error {
 				return holds(len(n.Members(false)) >= len(c.Nodes), "all joins at "+n.Name)
 			})
 			seesAlive(t, n, len(c.Nodes))
@@ -70,7 +75,7 @@ func certified(t *testing.T, datacenters ...testcluster.Options) []*testcluster.
 
 func convert(t *testing.T, all ...*testcluster.Cluster) {
 	t.Helper()
-	settles(t, func() error {
+	spreads(t, func() error {
 		status, err := store.NewCertificates(all[0].Nodes[all[0].WaitLeader(30*time.Second)].Store).Enable(t.Context())
 		for _, c := range all {
 			for _, n := range c.Nodes {
