@@ -125,8 +125,8 @@ func (h *host) undropService(id string, changedChecks idSet) {
 }
 
 // allowAgain ends the drops that a new desired set ends: the entry has gone or has another owner, or config was loaded
-// again.
-func (s *source) allowAgain(changed, changedChecks idSet) {
+// again. An early set of docker may be a saved one, and older than a drop. That drop stays, and binds only its owner.
+func (s *source) allowAgain(changed, changedChecks idSet, early bool) {
 	for key, owner := range s.dropped {
 		now, exists := "", false
 		id, isService := strings.CutPrefix(key, keyService)
@@ -146,7 +146,9 @@ func (s *source) allowAgain(changed, changedChecks idSet) {
 		if s.name != berth.SourceConfig && exists && now == owner {
 			continue
 		}
-		s.undrop(key)
+		if !early || s.name != berth.SourceDocker {
+			s.undrop(key)
+		}
 		if isService {
 			changed.add(id)
 		} else {

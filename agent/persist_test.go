@@ -349,3 +349,30 @@ func TestAgent_Restart_ForgetsWhatHasNotComeBack(t *testing.T) {
 		stop()
 	})
 }
+
+// After a kill, the registrator's saved set may be older than a deregistration.
+func TestAgent_Restart_AnOutdatedSetEndsNoDeregistration(t *testing.T) {
+	for _, outdated := range [][]berth.ServiceDefinition{nil, {owned("w1", "e/c/0")}} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFake()
+			cfg := testConfig(f)
+			cfg.DataDir = t.TempDir()
+			a := newAgent(t, cfg)
+			stop := start(t, a)
+			set := []berth.ServiceDefinition{owned("w1", "e/c/1")}
+			testutil.NoError(t, a.Replace("docker", set))
+			testutil.NoError(t, a.DeregisterService(t.Context(), "w1"))
+			stop()
+
+			b := newAgent(t, cfg)
+			defer start(t, b)()
+			testutil.NoError(t, b.Replace("docker", outdated))
+			advance(time.Second)
+			testutil.NoError(t, b.Replace("docker", set))
+			advance(time.Hour)
+			testutil.Equal(t, f.ids(), "")
+			testutil.NoError(t, b.Replace("docker", nil))
+			testutil.Equal(t, len(b.host.source("docker").dropped), 0)
+		})
+	}
+}

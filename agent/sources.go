@@ -285,7 +285,7 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 		}
 	}
 	changedChecks := s.replaceChecks(checks, true)
-	s.allowAgain(changed, changedChecks)
+	s.allowAgain(changed, changedChecks, !h.cleaned)
 	if s.name == berth.SourceConfig {
 		h.preferConfig(s, changed, changedChecks)
 	}
