@@ -35,6 +35,8 @@ type CheckDefinition struct {
 	StayOnHost bool `json:",omitempty"`
 	// Backend is the container's own address behind the published port of a TCP check.
 	Backend string `json:",omitempty"`
+	// Resolved has the addresses of the host names that the check does not look up. The agent sets it.
+	Resolved map[string]string `json:"-"`
 
 	CheckTarget
 
@@ -79,14 +81,14 @@ type Maintenance struct {
 
 // CheckTarget says what a check does and how often. It is the "Definition" of a check in the catalog.
 type CheckTarget struct {
-	HTTP                           string              `key:"http" doc:"URL to request" json:",omitempty"`
+	HTTP                           string              `key:"http" doc:"URL to request, or a path at the service's address and port" json:",omitempty"`
 	Header                         map[string][]string `key:"header" doc:"request headers" json:",omitempty"`
 	Method                         string              `key:"method" doc:"request method" json:",omitempty"`
 	Body                           string              `key:"body" doc:"request body" json:",omitempty"`
 	DisableRedirects               bool                `key:"disable_redirects" doc:"do not follow redirects" json:",omitempty"`
 	TLSServerName                  string              `key:"tls_server_name" doc:"name expected in the certificate" json:",omitempty"`
 	TLSSkipVerify                  bool                `key:"tls_skip_verify" doc:"accept any certificate" json:",omitempty"`
-	TCP                            string              `key:"tcp" doc:"host:port to connect to" json:",omitempty"`
+	TCP                            string              `key:"tcp" doc:"host:port to connect to, or a port at the service's address" json:",omitempty"`
 	TCPUseTLS                      bool                `key:"tcp_use_tls" doc:"with TLS" json:",omitempty"`
 	UDP                            string              `key:"udp" doc:"host:port to send a datagram to" json:",omitempty"`
 	H2PING                         string              `key:"h2ping" doc:"host:port to ping by HTTP/2" json:",omitempty"`

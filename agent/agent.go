@@ -52,6 +52,11 @@ type Config struct {
 	// ExitCause says how the container with this berth.MetaOwner ended, for the history. It may be nil.
 	ExitCause func(owner string) string
 
+	// AdmitHosts may refuse a definition of the API that has Hosts. ReviewHosts is called when ServicesWithHosts has
+	// changed, and calls GrantHosts. If they are nil, Hosts has no effect.
+	AdmitHosts  func(*berth.ServiceDefinition) error
+	ReviewHosts func()
+
 	// CheckUpdateInterval paces the replication of check output that comes with no change of
 	// status: after half of it plus up to all of it at random. 0: at once.
 	CheckUpdateInterval time.Duration `key:"check_update_interval" initial:"5m" doc:"interval for syncing output-only changes to the catalog"`
@@ -145,6 +150,9 @@ const answerAfter = 2 * time.Second
 // ends or after answerAfter: the agent goes on trying. what names the changed entry in errors.
 func (a *Agent) change(ctx context.Context, what string, f func(*host) error) error {
 	r, err := a.locked(ctx, f)
+	if err == nil && a.host.reviewHosts() {
+		r, err = a.locked(ctx, func(*host) error { return nil }) // the round that has the names too
+	}
 	if err != nil {
 		return err
 	}

@@ -58,6 +58,10 @@ type effective struct {
 	servicesByName      idIndex
 	servicesByCatalogID idIndex
 	checksByCatalogID   idIndex
+
+	withHosts    idSet                        // the services whose definitions have Hosts
+	hostsChanged bool                         // one of those has changed since reviewHosts
+	grants       map[string]map[string]string // see GrantHosts
 }
 
 func newEffective() effective {
@@ -65,6 +69,7 @@ func newEffective() effective {
 		services: map[string]*localService{}, checks: map[string]*localCheck{},
 		byService: idIndex{}, aliases: idIndex{},
 		servicesByName: idIndex{}, servicesByCatalogID: idIndex{}, checksByCatalogID: idIndex{},
+		withHosts: idSet{}, grants: map[string]map[string]string{},
 	}
 }
 
@@ -72,7 +77,7 @@ func newEffective() effective {
 type localService struct {
 	src    *source
 	want   *wantedService
-	row    *berth.ServiceInstance // want.row, or a copy with the tags of the catalog
+	row    *berth.ServiceInstance // want.row, or a copy with its grant or the tags of the catalog
 	hidden bool                   // not in the catalog, since a check was critical for too long; its checks go on
 }
 
@@ -153,9 +158,13 @@ func (h *host) winnerCheck(id string) (*source, *wantedCheck) {
 		if w.def.ServiceID != "" && (svc == nil || w.bundled && svc.src != s) {
 			continue
 		}
-		if !s.isDropped(keyCheck+id, ownerOf(svc)) {
-			return s, w
+		if s.isDropped(keyCheck+id, ownerOf(svc)) {
+			continue
 		}
+		if svc != nil {
+			w = aimAt(w, svc.want.def, h.cfg.Address)
+		}
+		return s, w
 	}
 	return nil, nil
 }
@@ -181,7 +190,7 @@ func (h *host) refreshService(id string) {
 	case w == nil && old != nil:
 		h.removeService(id, old)
 	case w != nil && (old == nil || old.want != w || old.src != s):
-		h.putService(id, old, &localService{src: s, want: w, row: w.row})
+		h.putService(id, old, &localService{src: s, want: w, row: h.grantedRow(w)})
 	}
 	h.warnConflict(id, s)
 	checks := idSet{}

@@ -31,6 +31,8 @@ func catalogID(id string) string { return strings.ToLower(id) }
 func (e *effective) setService(id string, svc *localService) {
 	if old := e.services[id]; old != nil {
 		e.servicesByName.remove(old.row.Name, id)
+		e.hostsChanged = e.hostsChanged || len(old.want.def.Hosts) > 0
+		delete(e.withHosts, id)
 	}
 	if svc == nil {
 		delete(e.services, id)
@@ -38,6 +40,10 @@ func (e *effective) setService(id string, svc *localService) {
 		return
 	}
 	e.services[id] = svc
+	if len(svc.want.def.Hosts) > 0 {
+		e.hostsChanged = true
+		e.withHosts.add(id)
+	}
 	e.servicesByName.add(svc.row.Name, id)
 	e.servicesByCatalogID.add(catalogID(id), id)
 }

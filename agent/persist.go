@@ -159,6 +159,8 @@ func (h *host) loadRegistrations() {
 func (h *host) loadEntry(key string, value []byte, services, checks idSet) error {
 	kind, id, _ := strings.Cut(key, ":")
 	switch kind + ":" {
+	case keyGrant:
+		return h.loadGrant(id, value)
 	case keyTags:
 		return h.loadSentTags(id, value)
 	case keyDrop:

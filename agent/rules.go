@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/domains"
 	"berth/internal/dropin/consulservice"
 )
 
@@ -42,6 +43,10 @@ func (r *rules) service(in *berth.ServiceDefinition, source string) (*wantedServ
 	}
 	def.Port, def.Ports = consulservice.Port(def.Port, def.Ports), nil
 	if err := def.Validate(source); err != nil {
+		return nil, nil, err
+	}
+	var err error
+	if def.Hosts, err = domains.ParseHosts(&def); err != nil {
 		return nil, nil, err
 	}
 	if def.ID == "" {

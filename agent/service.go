@@ -22,6 +22,11 @@ func (a *Agent) RegisterService(ctx context.Context, def *berth.ServiceDefinitio
 	if err != nil {
 		return err
 	}
+	if len(def.Hosts) > 0 && a.cfg.AdmitHosts != nil {
+		if err := a.cfg.AdmitHosts(w.def); err != nil {
+			return err
+		}
+	}
 	records := make([]journal.Record, 1+len(checks))
 	if records[0], err = a.host.registrations.Encode(keyService+w.def.ID, w.def); err != nil {
 		return err

@@ -145,6 +145,9 @@ func (a *Agent) Replace(source string, defs []berth.ServiceDefinition) error {
 		}
 	}
 	h := a.host
+	if source != berth.SourceDocker { // containers have no Hosts, and the reviewer itself passes them on
+		defer h.reviewHosts()
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {

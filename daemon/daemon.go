@@ -83,7 +83,7 @@ type daemon struct {
 	agent   *agent.Agent
 	api     *httpapi.Server
 	docker  *registrator.Registrator // nil: containers are not registered
-	claims  *hostclaims.Arbiter      // nil when docker is
+	claims  *hostclaims.Arbiter
 	traefik *traefikindex.Index
 	watches *watch.Set
 	view    *dnsview.Source
@@ -289,8 +289,20 @@ func (d *daemon) openAgent() (err error) {
 	if c.CheckTLS, err = tlsconfig.ForChecks(d.cfg, d.rpc); err != nil {
 		return err
 	}
-	if d.agent, err = agent.New(c); err == nil {
-		store.LiveOf(d.store).SpeakFor(d.agent)
+	c.AdmitHosts = func(def *berth.ServiceDefinition) error { return d.claims.Admit(def) }
+	c.ReviewHosts = func() { d.claims.Review() }
+	if d.agent, err = agent.New(c); err != nil {
+		return err
+	}
+	store.LiveOf(d.store).SpeakFor(d.agent)
+	d.claims, err = hostclaims.New(hostclaims.Config{
+		Logger: d.part("registrator"), Node: d.cfg.Node.Name, DataDir: d.cfg.Registrator.DataDir,
+		Catalog: func() hostclaims.Catalog { return d.store.View() },
+		Replace: d.agent.Replace, Definitions: d.agent,
+		Domains: store.NewQueries(d.store).Domains, AllowHosts: d.cfg.Registrator.AllowHosts,
+	})
+	if err == nil {
+		d.store.OnChange(d.claims.CatalogChanged)
 	}
 	return err
 }
@@ -389,8 +401,8 @@ func (d *daemon) parts() []lifecycle.Part {
 	if d.cfg.Leave.AutoReload {
 		parts = append(parts, lifecycle.Part{Name: "auto reload", Run: d.reloader.WatchFiles, Limit: time.Second})
 	}
+	parts = append(parts, lifecycle.Part{Name: "host claims", Run: d.claims.Run, Limit: 3 * time.Second})
 	if d.docker != nil {
-		parts = append(parts, lifecycle.Part{Name: "host claims", Run: d.claims.Run, Limit: 3 * time.Second})
 		follow := func(ctx context.Context) error { return d.traefik.Run(ctx, d.docker.Refresh) }
 		parts = append(parts, lifecycle.Part{Name: "traefik names", Run: follow, Limit: 3 * time.Second})
 		parts = append(parts, lifecycle.Part{Name: "registrator", Run: d.docker.Run, Limit: 3 * time.Second})

@@ -8,7 +8,6 @@ import (
 
 	"berth"
 	"berth/daemon/internal/explainer"
-	"berth/daemon/internal/hostclaims"
 	"berth/daemon/internal/traefikindex"
 	"berth/internal/dropin/image"
 	"berth/internal/lookups"
@@ -20,17 +19,6 @@ import (
 // host names.
 func (d *daemon) openRegistrator() (err error) {
 	rc := d.cfg.Registrator.Config
-	d.claims, err = hostclaims.New(hostclaims.Config{
-		Logger:  d.part("registrator"),
-		Node:    d.cfg.Node.Name,
-		DataDir: rc.DataDir,
-		Catalog: func() hostclaims.Catalog { return d.store.View() },
-		Replace: d.agent.Replace,
-	})
-	if err != nil {
-		return err
-	}
-	d.store.OnChange(d.claims.CatalogChanged)
 	d.traefik = traefikindex.New(func() traefikindex.Catalog { return d.store.View() })
 	d.store.OnChange(d.traefik.CatalogChanged)
 	rc.TraefikDefines = d.traefik.Defines

@@ -509,6 +509,7 @@ func TestACL_OneServiceIsNoWayToOthers(t *testing.T) {
 		g.want(node, web, "PUT", "/v1/agent/service/register", `{"Name":"web","Check":{"CheckID":"own","TTL":"1h","Status":"passing"}}`, 200, "")
 		for _, r := range []struct{ path, body, refusal string }{
 			{"/v1/agent/service/register", `{"Name":"web","ID":"DB1"}`, `'service:write' on "db"`},
+			{"/v1/agent/service/register", `{"Name":"web","Hosts":["router.lan"]}`, `'node:write'`},
 			{"/v1/agent/service/register", `{"Name":"web","ID":"Consul"}`, `'service:write' on "consul"`},
 			{"/v1/agent/service/register", `{"Name":"web","Check":{"CheckID":"service:db1:1","TTL":"1h"}}`, `'service:write' on "db"`},
 			{"/v1/agent/service/register", `{"Name":"web","ID":"db1:2","Check":{"TTL":"1h"}}`, `'service:write' on "db"`},

@@ -24,11 +24,23 @@ type endpoint struct {
 }
 
 func (r *Runners) endpoint(def *berth.CheckDefinition, confined bool, addr string, withTLS bool) endpoint {
-	e := endpoint{addr: addr, dialer: r.dialer(def, confined, addr), timeout: cmp.Or(def.Timeout.D(), defaultTimeout)}
+	e := endpoint{addr: resolved(def, addr), dialer: r.dialer(def, confined, addr), timeout: cmp.Or(def.Timeout.D(), defaultTimeout)}
 	if withTLS {
 		e.tls = r.tlsConfig(def)
+		if e.addr != addr && e.tls.ServerName == "" {
+			e.tls.ServerName, _, _ = net.SplitHostPort(addr)
+		}
 	}
 	return e
+}
+
+// resolved applies def.Resolved to a host and port.
+func resolved(def *berth.CheckDefinition, addr string) string {
+	host, port, _ := net.SplitHostPort(addr) // the dialer reports a wrong address
+	if address, known := def.Resolved[strings.ToLower(strings.TrimSuffix(host, "."))]; known {
+		return net.JoinHostPort(address, port)
+	}
+	return addr
 }
 
 // connect makes a TCP connection, with the TLS handshake if there is TLS.

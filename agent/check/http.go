@@ -26,7 +26,9 @@ type httpRunner struct {
 // transport keeps no connection, so that each run proves that a new one can be made.
 func (r *Runners) transport(def *berth.CheckDefinition, dialer *net.Dialer) *http.Transport {
 	return &http.Transport{
-		DialContext:            dialer.DialContext,
+		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			return dialer.DialContext(ctx, network, resolved(def, addr))
+		},
 		TLSClientConfig:        r.tlsConfig(def),
 		DisableKeepAlives:      true,
 		DisableCompression:     true,
@@ -36,8 +38,12 @@ func (r *Runners) transport(def *berth.CheckDefinition, dialer *net.Dialer) *htt
 
 func (r *Runners) newHTTP(def *berth.CheckDefinition, confined bool, outputMax int) (Runner, error) {
 	u, err := url.ParseRequestURI(def.HTTP)
+	const remedy = "write http://HOST:PORT/PATH, or /PATH in the check of a service with a port"
 	if err != nil {
-		return nil, fmt.Errorf("check %q: HTTP is not a URL: %w", def.ID, err)
+		return nil, fmt.Errorf("check %q: HTTP is not a URL: %w; %s", def.ID, err, remedy)
+	}
+	if u.Scheme != "http" && u.Scheme != "https" {
+		return nil, fmt.Errorf("check %q: HTTP is not a URL: %s", def.ID, remedy)
 	}
 	c := &http.Client{Transport: r.transport(def, r.dialer(def, confined, u.Host)), Timeout: cmp.Or(def.Timeout.D(), defaultTimeout)}
 	if def.DisableRedirects {

@@ -117,6 +117,11 @@ func (a Agent) Register(ctx context.Context, d berth.ServiceDefinition) error {
 	return a.c.Put(ctx, "/v1/agent/service/register", nil, d, nil)
 }
 
+// Replace is Register, and also removes the instance's other checks.
+func (a Agent) Replace(ctx context.Context, d berth.ServiceDefinition) error {
+	return a.c.Put(ctx, "/v1/agent/service/register", url.Values{"replace-existing-checks": {"true"}}, d, nil)
+}
+
 // Deregister removes one of the agent's instances.
 func (a Agent) Deregister(ctx context.Context, id string) error {
 	return a.c.Put(ctx, "/v1/agent/service/deregister/"+Segment(id), nil, nil, nil)

@@ -172,6 +172,10 @@ var (
 		Name: ServiceJournal.Name, purpose: "receipts of imports from a Consul agent", since: "0.2.0",
 		Version: 1, versionKey: "Version", recovery: "as for the journal; 0.1.0 keeps and ignores them",
 	})
+	GrantedHosts = register(Spec{
+		Name: ServiceJournal.Name, purpose: "which of its `hosts` a service has", since: "0.6.0",
+		Version: 1, versionKey: "Version", recovery: "as for the journal; 0.5.0 keeps and ignores them",
+	})
 	SentTags = register(Spec{
 		Name: ServiceJournal.Name, purpose: "which of the host's own tags the catalog has, for `enable_tag_override`", since: "0.4.0",
 		Version: 1, versionKey: "Version", recovery: "as for the journal; 0.3.0 keeps and ignores them",

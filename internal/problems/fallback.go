@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/choice"
+	"berth/internal/domains"
 	"berth/internal/text/spelling"
 )
 
@@ -31,6 +32,7 @@ func (c *catalog) fallbacks() (list []Problem) {
 	for _, s := range c.services {
 		list = append(list, s.onBackups()...)
 		list = append(list, s.misspeltMeta()...)
+		list = append(list, s.refusedHost()...)
 		for _, key := range choice.Keys {
 			list = append(list, s.wrongMeta(key)...)
 		}
@@ -60,6 +62,17 @@ func (s *service) onBackups() []Problem {
 	p := Problem{Service: s.Name, Nodes: nodesOf(serving)}
 	p.Why = why + ", so DNS returns the backups on " + Names(p.Nodes)
 	return []Problem{KindOnBackups.New(p, s.Name)}
+}
+
+// refusedHost reports a name in a definition's hosts that does not lead to the service.
+func (s *service) refusedHost() []Problem {
+	for _, in := range s.instances {
+		if why := in.Meta[domains.MetaRefused]; why != "" {
+			p := Problem{Service: s.Name, Nodes: []string{in.node}, Why: "on " + in.node + ", it asks for " + why}
+			return []Problem{kindHostRefused.New(p, s.Name, "hosts")}
+		}
+	}
+	return nil
 }
 
 // misspeltMeta reports a key that is nearly one of choice.Keys. A container's host reports its labels itself.

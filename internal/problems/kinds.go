@@ -164,7 +164,10 @@ var (
 		what:   "$service has a wrong DNS setting",
 		remedy: "Correct the instance's metadata, or its SERVICE_DNS_ label or variable.",
 		openWhile: "[`dns_backup`, `dns_prefer` or `dns_limit`](labels.md#keys) is misspelt or has a wrong value, or " +
-			"instances disagree about the last two"})
+			"instances disagree about the last two, or a [device](devices.md) lacks one of its `hosts`"})
+	kindHostRefused = declare("dns-meta/hosts", row{severity: Warning,
+		what:   "$service lacks one of its host names",
+		remedy: "Remove that cause, or register the service again without the name."})
 	kindDNSMetaDiffers = declare("dns-meta/differs", row{severity: Warning,
 		what: "The instances of $service disagree about a DNS setting",
 		remedy: "Give all instances the same value. Until then, one instance sets it for the whole service, and the " +

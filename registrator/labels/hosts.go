@@ -125,31 +125,9 @@ func (b *builder) composeService() (service, project string) {
 	return b.c.Labels[labelPodmanService], b.c.Labels[labelPodmanProject]
 }
 
-var hostName = regexp.MustCompile(`^(\*\.)?([a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?\.)*[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
-
 // hostForbidden says why no container gets a complete DNS name, or "".
 func (b *builder) hostForbidden(name string) string {
-	if !hostName.MatchString(name) || len(name) > 253 {
-		return "not a host name such as shop.example.lan or *.shop.lan"
-	}
-	_, parent, _ := strings.Cut(name, ".")
-	switch {
-	case domains.Allows(b.host.Domains, b.opts.AllowHosts, name):
-		return ""
-	case domains.HidesMetadata(name):
-		return "Google's cloud answers its metadata there: programs would send their questions to the container"
-	case domains.HidesShared(name):
-		return "not below a domain of your own, and would hide your network's names; `berth domain add " + parent + "` allows that"
-	}
-	why := "not below a domain that registrator.allow_hosts allows: " + strings.Join(b.opts.AllowHosts, ", ")
-	switch {
-	case !strings.Contains(parent, "."), ParseAddr(name).IsValid():
-	case domains.IsPublicSuffix(parent):
-		why += "; " + domains.SuffixAdvice(name, "berth domain add")
-	default:
-		why += "; `berth domain add " + parent + "` adds yours"
-	}
-	return why
+	return domains.Refusal(b.host.Domains, b.opts.AllowHosts, name)
 }
 
 var (

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"berth/internal/domains"
 	"berth/internal/text/spelling"
 )
 
@@ -49,7 +50,7 @@ func isNetwork(v string, networks []Network) bool { _, ok := pickNetwork(network
 
 func isHosts(v string, _ []Network) bool {
 	return !slices.ContainsFunc(splitList(v), func(host string) bool {
-		return !strings.Contains(host, ".") || !hostName.MatchString(strings.ToLower(strings.TrimSpace(host)))
+		return !strings.Contains(host, ".") || !domains.IsHost(strings.ToLower(strings.TrimSpace(host)))
 	})
 }
 

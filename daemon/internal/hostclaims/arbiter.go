@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/domains"
 	"berth/internal/signal"
 )
 
@@ -36,10 +37,14 @@ type Config struct {
 	DataDir string // "" keeps nothing on disk
 	Catalog func() Catalog
 	Replace func(source string, defs []berth.ServiceDefinition) error // the agent's
+
+	Definitions Definitions
+	Domains     func() (list []domains.Domain, known bool)
+	AllowHosts  []string // registrator.allow_hosts
 }
 
 // Arbiter stands between the registrator and the agent, and removes the names that other services
-// own from the containers' definitions.
+// own from the containers' definitions. It also decides the names of the agent's other Definitions.
 type Arbiter struct {
 	cfg   Config
 	wake  chan struct{}
@@ -78,7 +83,10 @@ func (a *Arbiter) Replace(source string, desired []berth.ServiceDefinition) erro
 // CatalogChanged takes the store's changes. It never blocks.
 func (a *Arbiter) CatalogChanged(changes []berth.Change) {
 	// The service of a proxied name has dots, and its paths may have changed.
-	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Host != "" || strings.Contains(c.Service, ".") }) {
+	matters := func(c berth.Change) bool {
+		return c.All || c.Domains || c.Host != "" || strings.Contains(c.Service, ".")
+	}
+	if slices.ContainsFunc(changes, matters) {
 		signal.Wake(a.wake)
 	}
 }
@@ -112,18 +120,25 @@ func (a *Arbiter) Run(ctx context.Context) error {
 	}
 }
 
-// review decides again, and reports whether a name waits for an absent owner.
+// Review decides at once, after a change of the Definitions.
+func (a *Arbiter) Review() {
+	a.review()
+	signal.Wake(a.wake)
+}
+
+// review decides again, and reports whether a name waits for an absent owner, or for the domains.
 func (a *Arbiter) review() (waiting bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.started {
-		return false
-	}
-	if next := a.decide(time.Now()); !reflect.DeepEqual(next, a.published) {
+	_, known := a.cfg.Domains()
+	if next := a.decide(time.Now()); a.started && !reflect.DeepEqual(next, a.published) {
 		a.published = next
 		if err := a.cfg.Replace(berth.SourceDocker, next); err != nil {
 			a.cfg.Logger.Warn("updating the containers' host names failed", "err", err)
 		}
+	}
+	if len(a.cfg.Definitions.ServicesWithHosts()) > 0 {
+		waiting = !known // no change of the catalog says that it has caught up
 	}
 	for _, c := range a.conflicts {
 		waiting = waiting || !c.Borrowed && !c.ownerLeft.IsZero()

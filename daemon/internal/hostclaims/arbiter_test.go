@@ -15,6 +15,7 @@ import (
 
 	"berth"
 	"berth/internal/datadir/format"
+	"berth/internal/domains"
 	"berth/internal/testkit/testutil"
 )
 
@@ -74,10 +75,16 @@ func (c *cluster) replace(node string, defs []berth.ServiceDefinition) {
 	}
 }
 
+type noDefinitions struct{}
+
+func (noDefinitions) ServicesWithHosts() []berth.ServiceDefinition { return nil }
+func (noDefinitions) GrantHosts(map[string]map[string]string)      {}
+
 func (c *cluster) start(node, dir string) (stop func()) {
 	a, err := New(Config{
 		Logger: slog.New(slog.DiscardHandler), Node: node, DataDir: dir,
-		Catalog: func() Catalog { return c },
+		Catalog: func() Catalog { return c }, Definitions: noDefinitions{},
+		Domains: func() ([]domains.Domain, bool) { return nil, true },
 		Replace: func(_ string, defs []berth.ServiceDefinition) error {
 			c.replace(node, defs)
 			return nil

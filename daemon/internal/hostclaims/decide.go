@@ -49,9 +49,20 @@ func claims(service string, meta map[string]string) (list []claim) {
 	return list
 }
 
-// decide updates the conflicts, and returns the definitions that the agent shall register.
+// borrows reports whether an instance has the name of c only until the service of c returns.
+func borrows(s *berth.ServiceInstance, c claim) bool {
+	return slices.Contains(strings.Fields(s.Meta[metaBorrowed]), c.String())
+}
+
+// decide updates the conflicts and the grants, and returns the containers' definitions that the agent shall register.
 func (a *Arbiter) decide(now time.Time) []berth.ServiceDefinition {
-	wanted := map[claim]string{} // the container of each claim
+	wanted := map[claim]string{} // the container, or else the instance, of each claim
+	others := a.definitions()
+	for _, def := range others {
+		for _, c := range claims(def.Name, def.Meta) {
+			wanted[c] = def.ID
+		}
+	}
 	for _, def := range a.desired {
 		for _, c := range claims(def.Name, def.Meta) {
 			wanted[c] = def.Meta[berth.MetaContainer]
@@ -74,6 +85,7 @@ func (a *Arbiter) decide(now time.Time) []berth.ServiceDefinition {
 			a.awaitOwner(catalog, old, now)
 		}
 	}
+	a.grant(others)
 	a.expire(wanted, now)
 	if len(wanted) == 0 {
 		return a.desired
@@ -94,13 +106,14 @@ func (a *Arbiter) findConflict(catalog Catalog, c claim, wanted map[claim]string
 	for _, s := range catalog.Claimants(c.Name) {
 		for _, other := range claims(s.Name, s.Meta) {
 			container, stillWanted := wanted[other]
+			stillWanted = stillWanted || !a.started && s.Meta[berth.MetaSource] == berth.SourceDocker
 			switch {
 			case other.Name != c.Name:
 			case other == c:
 				ours = true
 			case strings.EqualFold(s.Node, a.cfg.Node) && (!stillWanted || container == wanted[c]):
 				// The catalog lags behind this host, or it is another port of the same container.
-			case slices.Contains(strings.Fields(s.Meta[metaBorrowed]), c.String()):
+			case borrows(s, c):
 			case !ours || a.conflicts[c] != nil && a.conflicts[c].Owner == other.Service:
 				return &conflict{claim: c, Owner: other.Service, OwnerNode: s.Node, OwnerInstance: s.ID}
 			}

@@ -41,7 +41,7 @@ func (a *Arbiter) findSplit(catalog Catalog, c claim) (found *conflict, shared b
 			continue
 		}
 		shared = false
-		borrower := slices.Contains(strings.Fields(s.Meta[metaBorrowed]), c.String())
+		borrower := borrows(s, c)
 		yields := !ours // between equals, age decides
 		if lost := a.conflicts[c] != nil; lost != borrower {
 			yields = lost

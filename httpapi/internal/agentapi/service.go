@@ -101,6 +101,11 @@ func (h *Handlers) ServiceRegister(c *web.Call) (any, error) {
 	if err := h.mayService(c, acl.Write, def.Name); err != nil {
 		return nil, err
 	}
+	if len(def.Hosts) > 0 { // a token for one service must not take any name in the user's domains
+		if err := c.May(acl.Node, acl.Write, h.cfg.Self.NodeName); err != nil {
+			return nil, err
+		}
+	}
 	if err := h.mayReplace(c, def); err != nil {
 		return nil, err
 	}

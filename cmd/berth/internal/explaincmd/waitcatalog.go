@@ -119,10 +119,14 @@ func (l *catalogLook) unserved(entries []*berth.HealthEntry) (names []string) {
 
 // otherName is the name in DNS of an instance's service, if the argument is not that service.
 func (l *catalogLook) otherName(s *berth.ServiceInstance) []string {
-	if strings.EqualFold(s.Name, l.name) || servicename.Matches(s, l.name) {
+	if strings.EqualFold(s.Name, l.name) || servicename.Matches(s, l.name) || l.isHostOf(s) {
 		return nil
 	}
 	return []string{l.nameInDNS(s)}
+}
+
+func (l *catalogLook) isHostOf(s *berth.ServiceInstance) bool {
+	return s.HasDNSName(strings.ToLower(strings.TrimSuffix(l.name, ".")) + ".")
 }
 
 func (l *catalogLook) nameInDNS(s *berth.ServiceInstance) string {
@@ -166,7 +170,7 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	return list, nil
 }
 
-// byOtherNames finds instances by the alias of their service, or by their container on any host.
+// byOtherNames finds instances by the alias of their service, by a host name, or by their container on any host.
 func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 	name := strings.ToLower(strings.ReplaceAll(l.name, "_", "-"))
 	filter := fmt.Sprintf("ServiceName == %s or ServiceMeta[%q] matches %s or ServiceMeta[%q] matches %s",
@@ -185,7 +189,7 @@ func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 			s := x.Service
 			container := s.HasDNSName(name+".container") || s.HasDNSName(name+".project") ||
 				inventory.IsIDOf(name[:min(12, len(name))], s.Meta[berth.MetaContainer])
-			if s.Name == name || servicename.Matches(s, name) || container && !l.serviceOnly {
+			if s.Name == name || servicename.Matches(s, name) || (container || l.isHostOf(s)) && !l.serviceOnly {
 				found = append(found, x)
 			}
 		}

@@ -2,40 +2,61 @@ package servicecmd
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/text/plain"
 )
 
 var serviceSpecs = []cli.Spec{
 	{
 		Name: "services register", Args: "[FILE...]", Synopsis: "Register services with this agent",
 		Literal: existingFiles,
-		Help:    "Registers the services in the files (YAML, JSON or HCL, as in the agent's configuration), or the one that\nthe options describe.",
+		Help:    registerHelp,
 		New:     func() cli.Action { return new(registerCommand) },
 	},
 	{
 		Name: "services deregister", Args: "[FILE...]", Synopsis: "Deregister services from this agent",
 		Literal: existingFiles,
-		Help:    "Deregisters the services in the files, or the one with the given ID.",
-		New:     func() cli.Action { return new(deregisterCommand) },
+		Help: "Deregisters the services in the files, or the one with the given ID, which is its name by default.\n" +
+			"Run it on each host that has registered the service:\n\n  berth services deregister -id nas",
+		New: func() cli.Action { return new(deregisterCommand) },
 	},
 }
 
+const registerHelp = `Registers the services in the files (YAML, JSON or HCL, each below the key service), or the one that
+the options describe. They outlast a restart. This gives a device without an agent a check and a name:
+
+  berth services register -name nas -address 10.0.0.7 -port 5000 \
+    -check-http /health -hosts nas.example.com
+
+The device is out of DNS while this host is down, so run the same command on a second host. It then
+stays while either host finds it healthy. To change it, repeat the command with other options.`
+
+// checkInterval is also the timeout. Both are the defaults of checks in labels.
+const checkInterval = berth.Duration(10 * time.Second)
+
 type registerCommand struct {
-	def    berth.ServiceDefinition
-	tags   cli.Words
-	meta   cli.Pairs
-	tagged cli.Pairs
+	def       berth.ServiceDefinition
+	tags      cli.Words
+	meta      cli.Pairs
+	tagged    cli.Pairs
+	hosts     cli.Words
+	checkHTTP string
+	checkTCP  bool
 }
 
 func (c *registerCommand) Flags(f *cli.FlagSet) {
@@ -46,6 +67,9 @@ func (c *registerCommand) Flags(f *cli.FlagSet) {
 	f.IntVar(&c.def.Port, "port", 0, "port")
 	f.StringVar(&c.def.SocketPath, "socket", "", "unix socket instead of address and port")
 	f.StringVar(&c.def.Kind, "kind", "", "accepted when empty; there is no service mesh")
+	f.StringVar(&c.checkHTTP, "check-http", "", "path or URL that must respond with 2xx; checked every 10 s")
+	f.BoolVar(&c.checkTCP, "check-tcp", false, "the port must accept connections; checked every 10 s")
+	f.Var(&c.hosts, "hosts", "comma-separated names below a private domain such as lan, or one of 'berth domain add'")
 	f.Var(&c.tags, "tag", "tag; repeatable")
 	f.Var(&c.meta, "meta", "metadata key=value; repeatable")
 	f.Var(&c.tagged, "tagged-address", "further address tag=host:port; repeatable")
@@ -57,23 +81,63 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 		cli.PrintConfigErrors(e, err)
 		return 1
 	}
+	register := e.Agent.Agent().Register
+	if len(c.def.Checks) > 0 {
+		register = e.Agent.Agent().Replace
+	}
 	for _, d := range defs {
-		if err := e.Agent.Agent().Register(e.Ctx, d); err != nil {
+		if err := register(e.Ctx, d); err != nil {
 			return e.Errorf("Error registering service %q: %v", d.Name, err)
 		}
 		e.Printf("Registered service: %s", d.Name)
 	}
+	if len(c.def.Checks) > 0 && e.Width() > 0 {
+		e.Paragraph("", "It is in DNS while it is healthy. `berth explain "+plain.Operand(c.def.Name)+"` shows the result.")
+	}
 	return 0
+}
+
+// addChecks leaves their address to the agent, which knows that of its node.
+func (c *registerCommand) addChecks() error {
+	add := func(target berth.CheckTarget) {
+		target.Interval, target.Timeout = checkInterval, checkInterval
+		c.def.Checks = append(c.def.Checks, &berth.CheckDefinition{CheckTarget: target})
+	}
+	isPath := strings.HasPrefix(c.checkHTTP, "/")
+	if c.def.Port == 0 && (isPath || c.checkTCP) {
+		return errors.New("the check needs the service's port: add -port")
+	}
+	if c.checkHTTP != "" {
+		u, err := url.ParseRequestURI(c.checkHTTP)
+		if err != nil || !isPath && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+			return fmt.Errorf("-check-http %q: give a path such as /health, or an http or https URL", c.checkHTTP)
+		}
+		add(berth.CheckTarget{HTTP: c.checkHTTP})
+	}
+	if c.checkTCP {
+		add(berth.CheckTarget{TCP: strconv.Itoa(c.def.Port)})
+	}
+	return nil
 }
 
 // definitions reads the files, or makes one definition from the flags.
 func (c *registerCommand) definitions(files []string) ([]berth.ServiceDefinition, error) {
+	if len(files) > 0 && (c.checkTCP || c.checkHTTP != "" || len(c.hosts) > 0) {
+		return nil, fmt.Errorf("unexpected argument %q: -check-tcp takes no value, -hosts takes commas, "+
+			"and a file has its own check and hosts", files[0])
+	}
 	if len(files) > 0 {
 		return options.ReadServices(files)
 	}
 	c.def.Tags, c.def.Meta = c.tags, c.meta
 	if c.def.Name == "" {
 		return nil, fmt.Errorf("services register needs a file, or -name")
+	}
+	for _, list := range c.hosts {
+		c.def.Hosts = append(c.def.Hosts, strings.FieldsFunc(list, func(r rune) bool { return r == ',' })...)
+	}
+	if err := c.addChecks(); err != nil {
+		return nil, err
 	}
 	for tag, text := range c.tagged {
 		host, port, err := net.SplitHostPort(text)
@@ -93,20 +157,24 @@ func (c *registerCommand) definitions(files []string) ([]berth.ServiceDefinition
 }
 
 type deregisterCommand struct {
-	id string
+	id, name string
 }
 
 func (c *deregisterCommand) Flags(f *cli.FlagSet) {
 	f.HTTP()
 	f.StringVar(&c.id, "id", "", "ID of the service instance")
+	f.StringVar(&c.name, "name", "", "name of a service that was registered without -id")
 }
 
 func (c *deregisterCommand) Run(e *cli.Env, args []string) int {
-	ids := []string{c.id}
+	ids := []string{cmp.Or(c.id, c.name)}
 	if len(args) > 0 {
 		defs, err := options.ReadServices(args)
 		if err != nil {
 			cli.PrintConfigErrors(e, err)
+			if !existingFiles(nil, args[:1]) {
+				e.Errorf("For a service with that ID, run `berth services deregister -id %s`.", plain.Operand(args[0]))
+			}
 			return 1
 		}
 		ids = nil
@@ -125,8 +193,26 @@ func (c *deregisterCommand) Run(e *cli.Env, args []string) int {
 			return e.Errorf("Error deregistering service %q: %v", id, err)
 		}
 		e.Printf("Deregistered service: %s", id)
+		noteOtherHosts(e, id)
 	}
 	return 0
+}
+
+// noteOtherHosts tells a person which hosts still have an instance with this ID, as of a device.
+func noteOtherHosts(e *cli.Env, id string) {
+	if e.Width() == 0 {
+		return
+	}
+	all, _ := e.Agent.Live().Catalog().Fleet(e.Ctx) // the command has succeeded
+	var nodes []string
+	for _, x := range inventory.Instances(all) {
+		if x.ID == id {
+			nodes = append(nodes, x.Node)
+		}
+	}
+	if len(nodes) > 0 {
+		e.Printf("It is still registered on %s.", plain.Some(nodes, 5, plain.Line))
+	}
 }
 
 // existingFiles is a cli.Spec.Literal.

@@ -1,0 +1,83 @@
+package hostclaims
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"berth"
+	"berth/internal/domains"
+)
+
+// Definitions are the services of files and of the API that ask for host names. The agent has them.
+type Definitions interface {
+	ServicesWithHosts() []berth.ServiceDefinition
+	GrantHosts(metaByID map[string]map[string]string)
+}
+
+// Admit refuses a definition that would not get all its Hosts, so that the caller learns why.
+func (a *Arbiter) Admit(def *berth.ServiceDefinition) error {
+	list, known := a.cfg.Domains()
+	for _, host := range def.Hosts {
+		if why := domains.Refusal(list, a.cfg.AllowHosts, host); known && why != "" {
+			return berth.Invalid(host + ": " + why)
+		}
+		for _, s := range a.cfg.Catalog().Claimants(host + ".") {
+			own := newClaim(host+".", def.Name)
+			replaced := strings.EqualFold(s.Node, a.cfg.Node) && s.ID == def.ID
+			if !replaced && !slices.Contains(claims(s.Name, s.Meta), own) && !borrows(s, own) {
+				return berth.Invalid(host + ": " + takenBy(s.Name, s.Node))
+			}
+		}
+	}
+	return nil
+}
+
+func takenBy(service, node string) string {
+	return fmt.Sprintf("the service %s on %s had this name first; remove it there, or choose another", service, node)
+}
+
+// definitions returns the agent's services with Hosts. Their metadata claims the names that the domains allow.
+func (a *Arbiter) definitions() []berth.ServiceDefinition {
+	defs := a.cfg.Definitions.ServicesWithHosts()
+	for i := range defs {
+		list, known := a.cfg.Domains()
+		def := &defs[i]
+		granted := strings.Fields(def.Meta[berth.MetaNames])
+		def.Meta = map[string]string{}
+		var names []string
+		for _, host := range def.Hosts {
+			why := domains.Refusal(list, a.cfg.AllowHosts, host)
+			if why == "" || !known && slices.Contains(granted, host+".") {
+				names = append(names, host+".")
+			} else if known {
+				refuse(def, host, why)
+			}
+		}
+		def.Meta[berth.MetaNames] = strings.Join(names, " ")
+	}
+	return defs
+}
+
+// grant gives the services of definitions the names that no other service owns.
+func (a *Arbiter) grant(defs []berth.ServiceDefinition) {
+	grants := map[string]map[string]string{}
+	for _, def := range defs {
+		for _, host := range def.Hosts {
+			if c := a.conflicts[newClaim(host+".", def.Name)]; c != nil && !c.Borrowed {
+				refuse(&def, host, takenBy(c.Owner, c.OwnerNode))
+			}
+		}
+		a.rewrite(&def)
+		grants[def.ID] = def.Meta
+	}
+	a.cfg.Definitions.GrantHosts(grants)
+}
+
+// refuse keeps the first reason, for `berth doctor`.
+func refuse(def *berth.ServiceDefinition, host, why string) {
+	const maxBytes = 512 // of a value in the metadata
+	text := cmp.Or(def.Meta[domains.MetaRefused], host+": "+why)
+	def.Meta[domains.MetaRefused] = strings.ToValidUTF8(text[:min(len(text), maxBytes)], "")
+}
