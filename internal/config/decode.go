@@ -65,6 +65,13 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 		d.fail(n.Line, "%s is a section with keys of its own, this is %s", p.path, kindName(n))
 		return
 	}
+	if p.path == "" {
+		if key := p.table.bareStanza(n); key != "" {
+			d.fail(n.Line, "these are the keys of a %s: put them below the key %[1]s, as in `%[1]s: {name: ...}`, "+
+				"`{%[1]q: {...}}` in JSON or `%[1]s {...}` in HCL", key)
+			return
+		}
+	}
 	d.pairs(n, p.path, depth, func(key, value *yaml.Node) {
 		name, ok := p.table.find(p.section, key.Value)
 		if !ok && Plain(key.Value) == "scriptargs" { // the API's name, which Consul takes in files too

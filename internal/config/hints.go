@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"path"
+	"reflect"
+	"slices"
 	"strings"
 
 	"gopkg.in/yaml.v3"
@@ -24,6 +26,31 @@ func (t *Table) ignoredWhy(full string) string {
 	return ""
 }
 
+const scriptRemedy = `: Consul 1.1 has replaced it with args, whose value is a list such as ["/bin/sh", "-c", "COMMAND"]. ` +
+	"Such a check belongs in the agent's configuration, with enable_local_script_checks"
+
+// bareStanza returns the key that a whole file lacks around its content, such as service, or "". That is the first
+// kind of stanza that has most of the file's keys, and among them a name, which no configuration has.
+func (t *Table) bareStanza(file *yaml.Node) (wrapper string) {
+	most := len(file.Content) / 4 // half of the pairs
+	for _, o := range t.options {
+		if o.alias == nil || !o.alias.One || o.typ.Elem().Kind() != reflect.Struct {
+			continue
+		}
+		stanza := NewTable(reflect.Zero(o.typ.Elem()).Interface(), nil, nil)
+		known, named := 0, false
+		for pair := range slices.Chunk(file.Content, 2) {
+			if name, ok := stanza.find("", pair[0].Value); ok {
+				known, named = known+1, named || name == "name"
+			}
+		}
+		if named && known > most && known > 1 {
+			wrapper, most = o.key, known
+		}
+	}
+	return wrapper
+}
+
 // unknown reports a key that its section does not have.
 func (d *decoder) unknown(key *yaml.Node, p place) {
 	full := join(p.path, key.Value)
@@ -32,6 +59,10 @@ func (d *decoder) unknown(key *yaml.Node, p place) {
 			why = "there is no such key, did you mean " + meant + "?"
 		}
 		d.warn(key.Line, "%s is ignored: %s", full, why)
+		return
+	}
+	if _, isCheck := p.table.find(p.section, "args"); isCheck && Plain(key.Value) == "script" {
+		d.fail(key.Line, "invalid config key %s%s", full, scriptRemedy)
 		return
 	}
 	hint, plain := nearest(key.Value, p.table.inside[p.section]), Plain(key.Value)
