@@ -63,8 +63,11 @@ func manual() string {
 			continue
 		}
 		fmt.Fprintf(&b, ".SS \"berth %s\"\n%s.\n", roff(cli.UsageLine(s)), roff(s.Synopsis))
-		if s.Help != "" {
-			fmt.Fprintf(&b, ".PP\n%s\n", roff(s.Help))
+		for text, example := range s.Paragraphs() {
+			if text = roff(text); example {
+				text = ".nf\n" + text + "\n.fi"
+			}
+			fmt.Fprintf(&b, ".PP\n%s\n", text)
 		}
 		fs := cli.NewFlagSet(s.Name, s.New())
 		fs.VisitAll(func(f *flag.Flag) {

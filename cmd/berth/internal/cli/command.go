@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -62,11 +63,26 @@ func (s Spec) HelpText() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage: berth %s\n\n", UsageLine(s))
 	b.WriteString(block("  ", s.Synopsis+"."))
-	if s.Help != "" {
-		b.WriteString("\n" + block("  ", s.Help))
+	for text, example := range s.Paragraphs() {
+		if example {
+			b.WriteString("\n  " + strings.ReplaceAll(text, "\n", "\n  ") + "\n")
+		} else {
+			b.WriteString("\n" + block("  ", text))
+		}
 	}
 	writeFlags(&b, fs)
 	return b.String()
+}
+
+// Paragraphs yields those of Help. An indented one is an example, whose lines must stay as they are.
+func (s Spec) Paragraphs() iter.Seq2[string, bool] {
+	return func(yield func(text string, example bool) bool) {
+		for text := range strings.SplitSeq(s.Help, "\n\n") {
+			if text != "" && !yield(text, text[0] == ' ') {
+				return
+			}
+		}
+	}
 }
 
 // block wraps a paragraph so that it fits any terminal.
