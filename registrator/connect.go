@@ -76,6 +76,7 @@ func (w *watcher) connectLoop(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
+		err = dockerapi.Readable(err)
 		w.stats.update(func(s *Stats) { s.Reconnects++ })
 		w.send(ctx, disconnected{err})
 		lived := time.Since(began)
@@ -316,7 +317,7 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 			if dockerapi.WrongVersion(err) {
 				return err
 			}
-			w.log.Warn("docker list failed, keeping what is known", "err", err)
+			w.log.Warn("docker list failed, keeping what is known", "err", dockerapi.Readable(err))
 		default:
 			w.send(ctx, listResult{list})
 		}

@@ -137,10 +137,10 @@ func (s *state) inspectFailed(rec *record, res *result, now time.Time) {
 		s.reconnect.fire()
 	}
 	rec.failures++
-	rec.lastErr = res.err
+	rec.lastErr = dockerapi.Readable(res.err)
 	rec.retryAt = now.Add(retryPause(rec.failures))
 	if rec.failures == inspectsBeforeWarning {
-		s.log.Warn("docker inspect failed, keeping what is known", "container", labels.ShortID(rec.id), "name", rec.name, "err", res.err)
+		s.log.Warn("docker inspect failed, keeping what is known", "container", labels.ShortID(rec.id), "name", rec.name, "err", rec.lastErr)
 	}
 }
 

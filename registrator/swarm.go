@@ -68,7 +68,7 @@ func (e *engine) addService(ctx context.Context, c *inspected) {
 	service, _, err := e.cli.ServiceInspectWithRaw(ctx, c.Labels[swarmServiceID], swarm.ServiceInspectOptions{})
 	if err != nil {
 		if !strings.Contains(err.Error(), "not a swarm manager") {
-			c.Task.Refusal, c.serviceLate = err.Error(), !dockerapi.Final(err)
+			c.Task.Refusal, c.serviceLate = dockerapi.Readable(err).Error(), !dockerapi.Final(err)
 		}
 		return
 	}

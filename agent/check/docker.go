@@ -101,7 +101,7 @@ func (x *execRunner) Run(parent context.Context) Result {
 		r.Final, r.TimedOut = true, true
 		return r
 	case err != nil:
-		return critical("%v", err)
+		return critical("%v", dockerapi.Readable(err))
 	}
 	r := Result{Status: exitStatus(code), Output: out.String()}
 	if code == 126 || code == 127 {

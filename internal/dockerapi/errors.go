@@ -2,6 +2,7 @@ package dockerapi
 
 import (
 	"context"
+	"regexp"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -18,6 +19,20 @@ const ServerErrorWait = 10 * time.Second
 // class for 502 and 504.
 func Final(err error) bool {
 	return err == nil || errdefs.IsNotFound(err) || errdefs.IsPermissionDenied(err) || errdefs.IsUnauthorized(err)
+}
+
+// socketRequest matches the request in the library's errors, whose URL has the socket's path for a host.
+var socketRequest = regexp.MustCompile(`(?:error during connect: )?\w+ "http://%2F[^"]*": |http://%2F[^/"]*`)
+
+// Readable returns err, which is not nil, without that request.
+func Readable(err error) error { return readable{err} }
+
+type readable struct{ error }
+
+func (r readable) Unwrap() error { return r.error }
+
+func (r readable) Error() string {
+	return socketRequest.ReplaceAllString(r.error.Error(), "")
 }
 
 // Info requests /info, and repeats that after a server error.

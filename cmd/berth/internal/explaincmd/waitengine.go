@@ -64,7 +64,7 @@ func (w *waitEngine) close() {
 func (w *waitEngine) find(ctx context.Context, name string) ([]localContainer, error) {
 	all, err := w.api.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
-		return nil, err
+		return nil, dockerapi.Readable(err)
 	}
 	var ids []string
 	compose := true
@@ -83,7 +83,7 @@ func (w *waitEngine) find(ctx context.Context, name string) ([]localContainer, e
 	for _, id := range ids {
 		in, err := w.api.ContainerInspect(ctx, id)
 		if err != nil { // also when it was removed just now: the next look finds its successor
-			return nil, err
+			return nil, dockerapi.Readable(err)
 		}
 		c := localContainer{
 			id: id, name: strings.TrimPrefix(in.Name, "/"), compose: compose,
