@@ -215,6 +215,7 @@ func (l liveDebugConfig) MarshalJSON() ([]byte, error) {
 		fields["NeedsRestart"] = keys
 	}
 	if l.d.dns != nil {
+		fields["DNSOptionalAddrs"] = append([]string{}, l.d.cfg.Addrs.DNSOptional...)
 		fields["DNSAddrs"] = dnsAddrs(l.d.cfg.Addrs.DNS, l.d.dns.Addrs())
 	}
 	return json.Marshal(fields)

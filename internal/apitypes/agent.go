@@ -57,6 +57,7 @@ type AgentSelf = AgentSelfOf[AgentDebugConfig]
 // AgentDebugConfig is the part of an agent's running configuration that clients read.
 type AgentDebugConfig struct {
 	DNSAddrs, DNSRecursors  []string
+	DNSOptionalAddrs        []string `json:",omitempty"` // the defaults on port 53, which are bound whenever that is possible
 	DNSDomain, DNSAltDomain string
 	DNSOnlyPassing          bool
 	AllowHosts              []string `json:"registrator.allow_hosts"`

@@ -56,6 +56,8 @@ type Host struct {
 
 	// Warnings asks the agent for the warnings of `berth health` about port 53. It may be nil.
 	Warnings func(ctx context.Context) []string
+	// DefaultAddrs asks the agent for the addresses on port 53 that it binds unless its options name others. It may be nil.
+	DefaultAddrs func(ctx context.Context) []string
 	// AddedDomains asks the agent for those of `berth domain`. It may be nil.
 	AddedDomains func(ctx context.Context) []string
 	// Recursors asks the agent for the upstreams that its configuration names. It may be nil.

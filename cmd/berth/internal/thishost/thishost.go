@@ -40,6 +40,12 @@ func Open(e *cli.Env) (h *hostdns.Host, ctx context.Context, stop func()) {
 			self, _ := e.Agent.Agent().Self(ctx) // no agent or no token: the files tell
 			return self.DebugConfig.DNSRecursors
 		}
+		h.DefaultAddrs = func(ctx context.Context) []string {
+			ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+			defer cancel()
+			self, _ := e.Agent.Agent().Self(ctx) // no agent or no token: nothing to wait for
+			return self.DebugConfig.DNSOptionalAddrs
+		}
 		h.AddedDomains = func(ctx context.Context) []string {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()

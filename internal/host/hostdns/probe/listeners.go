@@ -88,6 +88,24 @@ func WhySilent(ctx context.Context, h *hostdns.Host) string {
 	return strings.Join(h.Warnings(ctx), "; ")
 }
 
+// AgentListens reports whether an agent has its own DNS port, or port 53 at ip.
+func AgentListens(h *hostdns.Host, ip netip.Addr) bool {
+	return len(sockets.Listening(h.Root, hostdns.AgentPort)) > 0 || BerthAt(h, sockets.Listening(h.Root, h.DNSPort()), ip)
+}
+
+// WillBind reports whether the agent binds an address by itself, with the options that it has.
+func WillBind(ctx context.Context, h *hostdns.Host, at netip.AddrPort, o Target) bool {
+	own := at.Addr() == hostdns.OwnAddr
+	if own && BerthAt(h, sockets.Listening(h.Root, h.DNSPort()), o.Address.Addr()) {
+		return true
+	}
+	if h.DefaultAddrs == nil {
+		return false
+	}
+	defaults := h.DefaultAddrs(ctx)
+	return slices.Contains(defaults, at.String()) || len(defaults) > 0 && (own || at.Addr() == h.Docker0())
+}
+
 // CheckListener makes sure that berth, and no other program, answers at an address.
 func CheckListener(ctx context.Context, h *hostdns.Host, at netip.AddrPort, o Target) error {
 	if s, ok := Foreign(h, sockets.Listening(h.Root, at.Port()), at); ok {
@@ -106,8 +124,9 @@ func CheckListener(ctx context.Context, h *hostdns.Host, at netip.AddrPort, o Ta
 		hint = "the agent may be starting, or a firewall drops the question"
 	} else if why := WhySilent(ctx, h); why != "" {
 		hint = why
-	} else if len(sockets.Listening(h.Root, hostdns.AgentPort)) > 0 ||
-		BerthAt(h, sockets.Listening(h.Root, h.DNSPort()), o.Address.Addr()) {
+	} else if WillBind(ctx, h, at, o) {
+		hint = "the agent has not bound that address yet: repeat the command, and if that fails too, read the agent's log"
+	} else if AgentListens(h, o.Address.Addr()) {
 		hint = fmt.Sprintf("the agent does not listen there: add %s to addresses.dns, "+
 			"set ports.dns: %d, and restart it", at.Addr(), at.Port())
 	}
