@@ -491,7 +491,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Domains = store.NewQueries(d.store)
 	c.ReadIndex, c.Backup = d.store.ReadIndex, d.backups.Status
 	c.Monitor, c.Dismissals, c.Live = d.monitor, d.monitor, store.LiveOf(d.store)
-	c.Lookups = d.reporter.Lookups
+	c.Lookups, c.SendTest = d.reporter.Lookups, d.notifier.SendTest
 	c.Findings = d.healthFindings
 	return c
 }

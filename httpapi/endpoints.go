@@ -66,6 +66,7 @@ func (h *handlers) agentControlEndpoints() []endpoint {
 		{path: "/v1/agent/join/", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Join, name: "address to join", tenancy: web.TenancyPartition},
 		{path: "/v1/agent/leave", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Leave, tenancy: web.TenancyIgnored},
 		{path: "/v1/agent/force-leave/", methods: "PUT", need: needs(web.NoName, acl.Operator, acl.Write), handle: h.agent.ForceLeave, name: "node name", tenancy: web.TenancyPartition},
+		{path: "/v1/agent/notify/test", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.NotifyTest, tenancy: web.TenancyIgnored},
 		{path: "/v1/agent/reload", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Reload, tenancy: web.TenancyIgnored},
 		{path: "/v1/agent/token/", methods: "PUT", need: needs(web.OwnNode, acl.Agent, acl.Write), handle: h.agent.Token, tenancy: web.TenancyIgnored},
 		{path: pathLogin, methods: "POST", need: noNeed, handle: h.login.Create, tenancy: web.TenancyIgnored},

@@ -60,7 +60,7 @@ func (s *Server) newHandlers() *handlers {
 		agent: agentapi.New(agentapi.Config{Self: agentapi.Self(cfg.Self), Store: cfg.Store, Agent: cfg.Agent,
 			AgentIndex: index, Rules: rules, Explainer: cfg.Explainer,
 			DockerConnected: cfg.DockerConnected, Tokens: cfg.Tokens, Leave: cfg.Leave,
-			Reload: cfg.Reload}),
+			Reload: cfg.Reload, SendTest: cfg.SendTest}),
 		catalog: catalogapi.New(catalogapi.Config{Store: cfg.Store, Agent: cfg.Agent, AgentIndex: index,
 			Rules: rules, NodeName: self.NodeName, Datacenter: self.Datacenter, Situation: cfg.Situation}),
 		coordinate: coordinateapi.New(coordinateapi.Config{Store: cfg.Store,

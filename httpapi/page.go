@@ -130,6 +130,7 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   that option of the responding agent. A blocking query may return only the changed nodes, without ` + "`Verdict`" + ` and ` + "`Reason`" + `.
   Read the whole list again when ` + "`Rules`" + ` changes.
 - The ` + "`Definition`" + ` of an alias check has its ` + "`AliasNode`" + ` and ` + "`AliasService`" + `.
+- A service's definition may have ` + "`Hosts`" + `, its [names in your domains](devices.md). That also needs node:write on the agent's node.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the
@@ -163,6 +164,9 @@ disk, its resolver's settings or a stale replica, takes up to 10 s.
 ` + "`DELETE /v1/health/problem/<ID>`" + ` [dismisses](troubleshooting.md#dismiss-a-warning) a problem. A warning that only a command
 on its host finds also needs ` + "`?host=NODE`" + `. ` + "`GET /v1/health/dismissed`" + ` lists the dismissed warnings, with the time of the
 dismissal in ` + "`Since`" + `, and ` + "`DELETE /v1/health/dismissed/<ID>`" + ` brings one back. All these routes take ` + "`dc`" + `.
+
+` + "`PUT /v1/agent/notify/test`" + ` sends a [test notification](operations.md#notifications), and returns ` + "`Delivered`" + ` and the
+receiver's ` + "`Response`" + `. An agent without a receiver responds with 400.
 
 ### Lookups
 

@@ -68,6 +68,8 @@ type Config struct {
 	ReadIndex func(settings string) *readindex.Client
 	// Backup describes this server's scheduled backups; nil: there are none.
 	Backup func() apitypes.Backup
+	// SendTest sends a test notification, and returns the receiver's response; nil: this agent sends none.
+	SendTest func(ctx context.Context, datacenter string) (string, error)
 	// Failovers serves /v1/failover; nil: there are none.
 	Failovers failoverStore
 	// Domains serves /v1/domain; nil: there are none.

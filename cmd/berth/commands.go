@@ -52,6 +52,7 @@ var groups = map[string]string{
 	"domain":                "Manage the domains of containers' host names",
 	"host":                  "Manage berth as this host's resolver",
 	"join-token":            "Create, list and revoke join tokens",
+	"notify":                "Test the receiver of notifications",
 	"kv":                    "Read and write the key/value store",
 	"migrate":               "Move hosts from Consul without an outage",
 	"operator":              "Manage raft and autopilot",

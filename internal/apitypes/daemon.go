@@ -6,6 +6,12 @@ type Reloaded struct {
 	NeedsRestart []string // keys that have changed and are not
 }
 
+// TestNotification is the response of /v1/agent/notify/test.
+type TestNotification struct {
+	Delivered bool
+	Response  string // of the receiver, or why there is none; for people
+}
+
 // ProcessHealth is the response of /v1/status/health from an agent or a registrator.
 type ProcessHealth struct {
 	StatusHealth

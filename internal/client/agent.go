@@ -43,6 +43,11 @@ func (a Agent) AddsHostToken(ctx context.Context) bool {
 	return resp.Header.Get(HeaderHostToken) != ""
 }
 
+// TestNotification makes the agent send a test to its receiver.
+func (a Agent) TestNotification(ctx context.Context) (apitypes.TestNotification, error) {
+	return call[apitypes.TestNotification](ctx, a.c, http.MethodPut, "/v1/agent/notify/test", nil, nil)
+}
+
 // Reload makes the agent read its configuration again.
 func (a Agent) Reload(ctx context.Context) (apitypes.Reloaded, error) {
 	done, err := call[apitypes.Reloaded](ctx, a.c, http.MethodPut, "/v1/agent/reload", nil, nil)

@@ -85,14 +85,26 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 	if crash.Running {
 		p.Why += "; its restart policy has started it again"
 	}
-	switch {
-	case crash.StartError != "":
-	case crash.OOM:
+	if crash.StartError != "" {
+		return p
+	}
+	if !crash.AutoRemove {
+		p.Remedy = "Read " + p.logsCommand() + " on " + node + ". " + p.Remedy
+	}
+	if crash.OOM {
 		p.Remedy = "Give it more memory, or find what uses so much. " + p.Remedy
-	case !crash.AutoRemove:
-		p.Remedy = fmt.Sprintf("Read `docker logs %s` on that host. ", plain.Operand(crash.Container)) + p.Remedy
 	}
 	return p
+}
+
+func (p Problem) logsCommand() string { return "`docker logs " + plain.Operand(p.Container) + "`" }
+
+// LogsCommand returns the command with which the Remedy reads the container's log, or "".
+func (p Problem) LogsCommand() string {
+	if command := p.logsCommand(); strings.Contains(p.Remedy, command) {
+		return command
+	}
+	return ""
 }
 
 // markDown makes the problem an outage if one of the affected services is down.

@@ -1,6 +1,7 @@
 package agentapi
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -40,6 +41,21 @@ func (h *Handlers) Reload(c *web.Call) (any, error) {
 		return nil, web.StatusError(http.StatusNotFound, "This agent has no configuration to reload")
 	}
 	return h.cfg.Reload(c.Ctx)
+}
+
+// NotifyTest answers PUT /v1/agent/notify/test. A receiver's failure is a result, so that no client repeats the request.
+func (h *Handlers) NotifyTest(c *web.Call) (any, error) {
+	if h.cfg.SendTest == nil {
+		return nil, berth.Invalid("This agent sends no notifications")
+	}
+	response, err := h.cfg.SendTest(c.Ctx, h.cfg.Self.Datacenter)
+	if errors.As(err, new(*berth.InvalidError)) {
+		return nil, err
+	}
+	if err != nil {
+		response = err.Error()
+	}
+	return apitypes.TestNotification{Delivered: err == nil, Response: response}, nil
 }
 
 // tokenKinds maps the names that clients use to the kinds of tokens.

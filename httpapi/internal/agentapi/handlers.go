@@ -20,6 +20,8 @@ type Config struct {
 	Leave      func(context.Context) error                   // leaves the cluster and ends the process; nil: only leaves
 	Reload     func(context.Context) (report any, err error) // nil: there is no configuration to read again
 
+	// SendTest sends a test notification, and returns the receiver's response; nil: this agent sends none.
+	SendTest func(ctx context.Context, datacenter string) (string, error)
 	// DockerConnected reports whether the engine of Explainer responds; nil: that is not known.
 	DockerConnected func() bool
 }

@@ -165,6 +165,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 		if idle {
 			signal.Await(ctx, configured)
 			n.inTouch = time.Now()
+			n.cluster.Announce(n.tag(n.config.Load())) // `berth status` may follow the reload at once
 		}
 	}
 	n.ledger.dropJournal()

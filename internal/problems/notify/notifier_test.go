@@ -404,8 +404,10 @@ func TestNotifier_WithoutAReceiver_WaitsForOne(t *testing.T) {
 		time.Sleep(time.Minute)
 		testutil.Equal(d.t, cluster.steps.Load(), int64(1))
 		n.Configure(Config{Webhook: "http://receiver.invalid"})
-		time.Sleep(2*pollInterval + time.Millisecond)
-		testutil.Equal(d.t, cluster.steps.Load(), int64(3))
+		time.Sleep(time.Millisecond)
+		testutil.Equal(d.t, cluster.steps.Load(), int64(2)) // the tag does not wait for a step
+		time.Sleep(2 * pollInterval)
+		testutil.Equal(d.t, cluster.steps.Load(), int64(4))
 	})
 }
 

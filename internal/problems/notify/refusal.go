@@ -26,21 +26,29 @@ type refusal struct {
 }
 
 func newRefusal(c *Config, resp *http.Response) *refusal {
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10)) // the status alone is an error too
+	return &refusal{resp.StatusCode, readBody(c, resp), pause(resp)}
+}
+
+// readBody returns the beginning of a response, on one line and without the secrets of c.
+func readBody(c *Config, resp *http.Response) string {
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, 16<<10)) // the status alone says enough
 	words := strings.Fields(redact.Response(string(body), c.Webhook, c.Headers))
-	reason := plain.Line(fmt.Sprintf("%.200s", strings.Join(words, " ")))
-	return &refusal{resp.StatusCode, reason, pause(resp)}
+	return plain.Line(fmt.Sprintf("%.200s", strings.Join(words, " ")))
+}
+
+func withText(status, text string) string {
+	if text == "" {
+		return status
+	}
+	return status + ": " + text
 }
 
 func (r *refusal) Error() string {
-	text := fmt.Sprintf("the webhook responds with status %d", r.status)
+	text := fmt.Sprintf(webhookResponds, r.status)
 	if r.retryAfter > 0 {
 		text += fmt.Sprintf(" (notifications wait for %v)", r.retryAfter.Round(time.Millisecond))
 	}
-	if r.reason != "" {
-		text += ": " + r.reason
-	}
-	return text
+	return withText(text, r.reason)
 }
 
 // concernsReceiver reports whether any other event would be refused too.

@@ -20,7 +20,12 @@ import (
 	"berth/internal/text/redact"
 )
 
-const sendTimeout = 10 * time.Second
+const (
+	sendTimeout = 10 * time.Second
+	bodyWait    = 500 * time.Millisecond // the body of a success is only of interest to a test
+
+	webhookResponds = "the webhook responds with status %d"
+)
 
 // Values of Event.Event.
 const (
@@ -86,6 +91,12 @@ func (e *Event) details() string {
 
 // Send delivers one event to the receiver of c.
 func Send(ctx context.Context, c *Config, e *Event) error {
+	_, err := exchange(ctx, c, e)
+	return err
+}
+
+// exchange is Send, and also describes the response of a receiver that has accepted the event.
+func exchange(ctx context.Context, c *Config, e *Event) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	if len(c.Command) > 0 {
@@ -97,7 +108,8 @@ func Send(ctx context.Context, c *Config, e *Event) error {
 func sendSummary(ctx context.Context, c *Config, s summary) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	return post(ctx, c, s)
+	_, err := post(ctx, c, s)
+	return err
 }
 
 // slackText keeps a check's output from making links or calling people. Slack needs the entities.
@@ -128,14 +140,16 @@ var webhookClient = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-func post(ctx context.Context, c *Config, e message) error {
+func post(ctx context.Context, c *Config, e message) (string, error) {
 	body, header, err := encode(c.Format, e)
 	if err != nil {
-		return err
+		return "", err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.Webhook, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("notify.webhook is no URL")
+		return "", errors.New("notify.webhook is no URL")
 	}
 	req.Header, req.Close = header, true
 	for name, value := range c.Headers {
@@ -145,14 +159,18 @@ func post(ctx context.Context, c *Config, e message) error {
 	if withURL := new(url.Error); errors.As(err, &withURL) {
 		err = withURL.Err // the URL is a secret
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("no response in %v: %w", sendTimeout, err)
+	}
 	if err != nil {
-		return fmt.Errorf("webhook: %w", err)
+		return "", fmt.Errorf("webhook: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return newRefusal(c, resp)
+		return "", newRefusal(c, resp)
 	}
-	return nil
+	defer time.AfterFunc(bodyWait, cancel).Stop()
+	return withText(fmt.Sprintf(webhookResponds, resp.StatusCode), readBody(c, resp)), nil
 }
 
 // firstBytes keeps the beginning of a command's output, for the error.
@@ -164,10 +182,10 @@ func (b *firstBytes) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func run(ctx context.Context, argv []string, e *Event) error {
+func run(ctx context.Context, argv []string, e *Event) (string, error) {
 	body, err := json.Marshal(e)
 	if err != nil {
-		return err
+		return "", err
 	}
 	var output firstBytes
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
@@ -177,7 +195,7 @@ func run(ctx context.Context, argv []string, e *Event) error {
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second // a child in the background may keep the pipes open
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("notify.command: %s", redact.Output(fmt.Sprintf("%v: %s", err, bytes.TrimSpace(output)), argv))
+		return "", fmt.Errorf("notify.command: %s", redact.Output(fmt.Sprintf("%v: %s", err, bytes.TrimSpace(output)), argv))
 	}
-	return nil
+	return withText("the command exits with status 0", redact.Output(string(bytes.TrimSpace(output)), argv)), nil
 }

@@ -33,9 +33,9 @@ func (s summary) details() string {
 	var first, further, kinds []string
 	for _, e := range s {
 		if counts[e.Problem.Kind]++; counts[e.Problem.Kind] == 1 {
-			first = append(first, e.Problem.What)
+			first = append(first, e.summaryLine())
 		} else {
-			further = append(further, e.Problem.What)
+			further = append(further, e.summaryLine())
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
@@ -52,6 +52,14 @@ func (s summary) details() string {
 		lines = append(lines, fmt.Sprintf("and %d more", len(s)-summaryLines))
 	}
 	return strings.Join(append(lines, "`berth doctor` lists the open problems with their remedies."), "\n")
+}
+
+// summaryLine has a crash's command for its log, unless that would be cut.
+func (e *Event) summaryLine() string {
+	if line := withText(e.Problem.What, e.Problem.LogsCommand()); e.Event == Opened && len(line) <= summaryLineBytes {
+		return line
+	}
+	return e.Problem.What
 }
 
 // batches divides the changes into messages, in the order of their first changes.

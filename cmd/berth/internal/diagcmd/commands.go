@@ -9,5 +9,5 @@ import (
 
 // Commands returns the commands of this package. Each file declares its own.
 func Commands() []cli.Spec {
-	return slices.Concat(debugSpecs, doctorSpecs, healthSpecs, infoSpecs, monitorSpecs, statusSpecs, uiSpecs)
+	return slices.Concat(debugSpecs, doctorSpecs, healthSpecs, infoSpecs, monitorSpecs, notifySpecs, statusSpecs, uiSpecs)
 }

@@ -21,6 +21,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/problems"
+	"berth/internal/problems/notify"
 )
 
 var statusSpecs = []cli.Spec{{
@@ -73,6 +74,7 @@ type clusterOverview struct {
 	Services         *int
 	Instances        tally
 	Backup           *apitypes.Backup
+	Receivers        []string                  // the living hosts that have a receiver of notifications
 	ClockSkew        map[string]berth.Duration `json:",omitempty"` // by host: how far it is ahead of the leader
 }
 
@@ -301,12 +303,15 @@ func (o *overview) readMembers(e *cli.Env) []berth.Member {
 	if !ok || !o.credible("Members", len(members), hidden) {
 		return nil
 	}
-	servers := tally{}
+	servers, receivers := tally{}, []string{}
 	o.Cluster.Members, o.Cluster.ClockSkew = tally{}, map[string]berth.Duration{}
 	for _, m := range members {
 		o.Cluster.Members[m.Status.String()]++
 		if skew, err := time.ParseDuration(m.Tags[problems.TagClockSkew]); err == nil && m.Status == berth.MemberAlive {
 			o.Cluster.ClockSkew[m.Name] = berth.Duration(skew)
+		}
+		if m.Tags[notify.Tag] != "" && m.Status == berth.MemberAlive {
+			receivers = append(receivers, m.Name)
 		}
 		if m.Tags["role"] == "consul" {
 			servers[m.Status.String()]++
@@ -314,6 +319,10 @@ func (o *overview) readMembers(e *cli.Env) []berth.Member {
 	}
 	if o.credible("Members", len(servers), hidden) {
 		o.Cluster.Servers = servers
+	}
+	if len(receivers) > 0 || !hidden {
+		slices.Sort(receivers)
+		o.Cluster.Receivers = receivers
 	}
 	return members
 }

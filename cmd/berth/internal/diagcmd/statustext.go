@@ -24,16 +24,19 @@ type statusScreen struct {
 	*cli.Env
 	spareRows int
 	problems  int // how many are listed
+	terminal  bool
 }
 
 func (o *overview) print(e *cli.Env) {
 	var unwrapped strings.Builder
-	o.printSections(&statusScreen{Env: &cli.Env{Stdout: &unwrapped}, problems: statusProblems})
+	terminal := e.Width() > 0
+	o.printSections(&statusScreen{Env: &cli.Env{Stdout: &unwrapped}, problems: statusProblems, terminal: terminal})
 	_, rows := cli.TerminalSize(e.Stdout)
 	used := strings.Count(unwrapped.String(), "\n") + 1 // with the next prompt
-	screen := &statusScreen{Env: e, spareRows: max(0, rows-used), problems: statusProblems}
-	if rows > 0 && used > rows && len(o.Problems) > statusProblems {
-		screen.problems--
+	screen := &statusScreen{Env: e, spareRows: max(0, rows-used), problems: statusProblems, terminal: terminal}
+	if rows > 0 && used > rows && len(o.Problems) > 2 {
+		problemRows := min(len(o.Problems), statusProblems+1) - (used - rows)
+		screen.problems = max(problemRows-1, 1) // one row counts the others
 	}
 	o.printSections(screen)
 }
@@ -176,6 +179,9 @@ func (o *overview) printCluster(e *statusScreen) {
 	e.statusLine("Members", members, c.Members.states()...)
 	e.statusLine("Services", services, c.Instances.states()...)
 	e.statusLine("Backup", o.backupText())
+	if e.terminal {
+		e.statusLine("Notify", o.receiverText())
+	}
 	if hosts := slices.Sorted(maps.Keys(c.ClockSkew)); len(hosts) > 0 && leader != "" {
 		e.statusLine("Clocks", plain.Some(hosts, statusNames, c.skewText)+"; set up NTP there and on the leader")
 	}
