@@ -77,6 +77,7 @@ func TestRoot_OnEveryHostOfAFederation(t *testing.T) {
 
 	c2.root("explain", 0, "only its own containers")
 	checkLogins(t, s2, c2)
+	checkBookmark(t, s2, c2)
 	checkWithoutToken(t, s1)
 	checkWithoutToken(t, c1)
 

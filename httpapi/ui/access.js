@@ -1,6 +1,7 @@
 // Who uses this page, and the tokens and policies of the datacenter.
 import { call, path, read, refresh, token } from './api.js';
 import { ask } from './actions.js';
+import { credential } from './credential.js';
 import { h } from './dom.js';
 import { fleet } from './fleet.js';
 import { login } from './login.js';
@@ -8,31 +9,43 @@ import { answerOf, clock, copyable, head, nothing, section } from './parts.js';
 import { button } from './rights.js';
 import { cell, table } from './table.js';
 
-async function use(secret) {
+async function use(secret, stays) {
   await login.end();
-  token.set(secret);
+  if (secret) credential.set({ secret }, stays);
   location.reload(); // what the former token may read is forgotten
+}
+
+/** @param {object} props of the checkbox */
+function stayBox(props) {
+  return h('label', { class: 'stay', key: 'stay' },
+    h('input', { type: 'checkbox', name: 'stay', ...props }), 'Stay signed in on this device');
+}
+
+// stayChoice decides whether the present login outlives the browser.
+export function stayChoice() {
+  return stayBox({ checked: credential.stays, onchange: (e) => credential.set(credential.login, e.target.checked) });
 }
 
 // signIn is the whole screen while the agent refuses this page's token.
 function signIn(why) {
-  const field = h('input', { type: 'password', autocomplete: 'off', placeholder: 'ACL token', 'aria-label': 'ACL token', required: true });
-  return h('form', { class: 'sign', onsubmit: (e) => { e.preventDefault(); use(e.target.querySelector('input').value.trim()); } },
+  const field = h('input', { type: 'password', autocomplete: 'off', placeholder: 'ACL token', 'aria-label': 'ACL token', required: true,
+    pattern: '[ -~]{1,500}', title: 'The SecretID of a token' }); // it must fit a header, and its pad a cookie
+  return h('form', { class: 'sign', onsubmit: (e) => { e.preventDefault(); use(e.target.querySelector('[type=password]').value.trim(), e.target.stay.checked); } },
     h('p', {}, why || 'You see what clients without a token see. Sign in to see and do more.'),
     h('h2', {}, 'Get a sign-in link'),
     h('p', {}, 'Run ', copyable('sudo berth ui'), ' on the host that serves this page, and open the link that it ',
       'prints. To make changes too, add ', h('code', {}, '-write'), '.'),
+    h('p', {}, 'For a read-only link that lasts 90 days, run ', copyable('sudo berth ui -bookmark phone'),
+      ' on a server.'),
     h('h2', {}, 'Or paste a token'),
-    h('p', {}, 'To make one that may read everything, run this on a server, and paste the "SecretID" that it prints. ',
-      'The page forgets the token when you close this tab.'),
-    h('p', {}, copyable('sudo berth acl token create -policy-name builtin/global-read-only')),
+    stayBox({}),
     h('div', { class: 'fields' }, field, h('button', { type: 'submit', class: 'button main' }, 'Sign in')));
 }
 
 const links = (t) => [...(t.Policies || []).map((p) => p.Name), ...(t.Roles || []).map((r) => `role ${r.Name}`), ...(t.ServiceIdentities || []).map((s) => `service ${s.ServiceName}`),
   ...(t.NodeIdentities || []).map((n) => `node ${n.NodeName}`)].join(', ');
 
-const unknown = () => login.get() ? 'Your login has ended.' : 'Your token is not known here, or it has expired.';
+const unknown = () => login.get() ? 'Your login has ended.' : 'Your token has expired, was revoked, or is not known here.';
 
 export function access() {
   const status = read('/v1/acl/status', {}, 30), mode = status.value?.Mode;
@@ -41,15 +54,16 @@ export function access() {
       'Close the port with http_config.allow_write_http_from or addresses.http, or turn access control on: docs/by-hand.md#enable-acls has the steps, among them ', copyable('berth acl bootstrap'), '.'))] };
   }
   const session = login.get(), me = session ? { error: fleet.refused } : read('/v1/acl/token/self', {}, 30);
-  const signedIn = token.get() && me.value;
+  const signedIn = token.get() && me.error?.status !== 403 && me.value;
   const otherwise = session && !me.error
     ? `Signed in by berth ui until ${clock(Date.parse(session.Expires))}${session.ReadOnly ? ', read-only' : ''}.`
     : 'Not signed in.';
+  const until = me.value?.ExpirationTime ? ` until ${clock(Date.parse(me.value.ExpirationTime))}` : '';
   const note = mode === 'deny' ? '' : 'Access control is in a dry run: nothing is refused yet. ';
   return { title: 'Access', body: [
-    head('Access', note + (signedIn ? `Signed in with token ${me.value.Description || me.value.AccessorID}: ${links(me.value) || 'no policy'}.` : otherwise),
+    head('Access', note + (signedIn ? `Signed in with token ${me.value.Description || me.value.AccessorID} (${links(me.value) || 'no policy'})${until}.` : otherwise),
       h('div', { class: 'buttons' }, button('New token...', 'acl write', create), token.get() && h('button', { class: 'button', onclick: () => use('') }, 'Sign out'))),
-    (!token.get() || me.error) && signIn(token.get() && unknown()),
+    !token.get() || me.error?.status === 403 ? signIn(token.get() && unknown()) : stayChoice(),
     section('Tokens', listOf(read('/v1/acl/tokens', {}, 15), (all) => table(['Token', '-AccessorID', 'Gives', '>-Created', '>'], all, (t) => h('tr', { key: t.AccessorID }, cell('', t.Description || t.AccessorID.slice(0, 8)),
       cell('-', copyable(t.AccessorID)), cell('', links(t) || 'nothing'), cell('>-', clock(Date.parse(t.CreateTime))), cell('>', button('Delete...', 'acl write', () => remove(t), 'act')))))),
     section('Policies', listOf(read('/v1/acl/policies', {}, 15), (all) => table(['Policy', 'For'], all, (p) => h('tr', { key: p.ID }, cell('', p.Name), cell('', p.Description))))),

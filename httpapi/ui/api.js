@@ -1,13 +1,10 @@
 // Requests to the agent that sent this page. Addresses are relative to the page: a proxy may show it below a path of its own.
+import { credential } from './credential.js';
 import { inTurn } from './remote.js';
 
 /** @typedef {Error & {status: number, aborted?: boolean}} CallError */
 
-const tokenKey = 'berth-token';
-export const token = {
-  get: () => sessionStorage.getItem(tokenKey) || '',
-  set: (secret) => secret ? sessionStorage.setItem(tokenKey, secret) : sessionStorage.removeItem(tokenKey),
-};
+export const token = { get: () => credential.login?.secret ?? '' };
 
 // path joins the parts of an address, which may hold any character.
 export const path = (base, ...parts) => base + parts.map(encodeURIComponent).join('/');
@@ -22,7 +19,7 @@ export function setLocalDatacenter(dc) {
 /**
  * @param {string} method
  * @param {string} address
- * @param {{query?: Record<string, unknown>, body?: string, stop?: AbortController}} [options]
+ * @param {{query?: Record<string, unknown>, body?: string, secret?: string, stop?: AbortController}} [options]
  */
 export function call(method, address, options = {}) {
   const dc = options.query?.dc;
@@ -31,9 +28,9 @@ export function call(method, address, options = {}) {
 }
 
 // send sends one request. `partial` says that the answer may lack what this page's token may not read. The error has the agent's words, and its status: 0 when there was no answer.
-async function send(method, address, { query = {}, body, stop = new AbortController(), again } = {}) {
-  const headers = { 'X-Consul-Token': token.get(), 'X-Berth-UI': '1' };
-  if (!token.get()) delete headers['X-Consul-Token'];
+async function send(method, address, { query = {}, body, secret = token.get(), stop = new AbortController(), again } = {}) {
+  const headers = { 'X-Consul-Token': secret, 'X-Berth-UI': '1' };
+  if (!secret) delete headers['X-Consul-Token'];
   const wanted = Object.entries(query).filter(([, v]) => v !== undefined);
   const late = setTimeout(() => stop.abort(new Error()), 15e3); // a host without power does not even refuse
   let response, text;
@@ -44,7 +41,7 @@ async function send(method, address, { query = {}, body, stop = new AbortControl
   } catch (e) {
     if (method === 'GET' && !again && e.name === 'TypeError') { // browsers drop requests when an interface comes or goes, as with each container
       await new Promise((done) => setTimeout(done, 200));
-      return send(method, address, { query, stop, again: true });
+      return send(method, address, { query, secret, stop, again: true });
     }
     throw Object.assign(new Error('the agent does not answer'), { status: 0, aborted: e.name === 'AbortError' });
   } finally {
@@ -52,7 +49,7 @@ async function send(method, address, { query = {}, body, stop = new AbortControl
   }
   if (!response.ok) throw Object.assign(new Error(text.trim() || `the agent answers ${response.status}`), { status: response.status });
   const filtered = response.headers.get('X-Consul-Results-Filtered-By-Acls') === 'true';
-  const partial = filtered || !token.get() && response.headers.get('X-Consul-Default-Acl-Policy') === 'deny';
+  const partial = filtered || !secret && response.headers.get('X-Consul-Default-Acl-Policy') === 'deny';
   return { value: text ? JSON.parse(text) : null, index: response.headers.get('X-Consul-Index'), partial };
 }
 

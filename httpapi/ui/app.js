@@ -1,5 +1,5 @@
 // The frame around the screens: addresses, navigation, keyboard, theme and connection.
-import { access, refused } from './access.js';
+import { access, refused, stayChoice } from './access.js';
 import { activity } from './activity.js';
 import { ask } from './actions.js';
 import { parse } from './address.js';
@@ -41,7 +41,7 @@ function draw() {
   if (!fleet.loaded && !fleet.refused) return;
   const closed = fleet.refused || (fleet.partial && !fleet.hosts.length && !(token.get() && parts[0] === 'keys'));
   const view = closed && parts[0] !== 'access' ? refused() : page?.screen(name, query) || missing(name || parts[0]);
-  show(main, view.body);
+  show(main, login.offerToStay && !closed && stayChoice(), view.body);
   show($('nav'), pages.map((p) => navigation(p, parts[0])), h('button', { class: 'more', onclick: () => openSearch(pages, true) }, 'More', badge('cluster')));
   document.title = view.title + ' · berth';
   announce(main.querySelector('h1')?.textContent);
@@ -80,7 +80,11 @@ function connection() {
 }
 
 addEventListener('hashchange', () => {
-  login.redeem().then((signedIn) => signedIn ? location.reload() : login.failure && draw());
+  if (login.link()) {
+    location.reload();
+    return;
+  }
+  login.offerToStay = false;
   $('tip').hidden = true;
   draw();
   scrollTo(0, 0);

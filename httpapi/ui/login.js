@@ -1,41 +1,55 @@
-// The login of `berth ui`: the address brings a code that works once, in exchange for a session.
-import { call, token } from './api.js';
+// The links of `berth ui`. One brings a code that works once, in exchange for a session. That of
+// -bookmark brings an ACL token.
+import { call } from './api.js';
+import { credential } from './credential.js';
 
 const address = '/v1/internal/ui/login';
-const key = 'berth-login';
-const prefix = '#login=';
+
+/** @param {string} code */
+async function useCode(code) {
+  const { value } = await call('PUT', address, { body: JSON.stringify({ Code: code }) });
+  credential.set({ secret: value.Session, session: value });
+}
+
+/** @param {string} secret */
+async function useToken(secret) {
+  try {
+    await call('GET', '/v1/acl/token/self', { secret, query: { stale: '' } });
+  } catch (e) { // the link must also work while no server can confirm it
+    if (/** @type {{status: number}} */ (e).status === 403) {
+      throw new Error('This link has expired, was revoked, or is incomplete.');
+    }
+  }
+  if (secret !== credential.login?.secret) {
+    credential.set({ secret });
+  }
+}
 
 export const login = {
-  failure: '', // why the code in the address did not work
+  failure: '', // why the link did not work
+  offerToStay: false, // on the first screen after a bookmark's link
 
-  /** @returns {{Session: string, ReadOnly: boolean, Expires: string} | null} */
-  get() {
-    const kept = JSON.parse(sessionStorage.getItem(key) || 'null');
-    return kept?.Session === token.get() ? kept : null;
-  },
+  get: () => credential.login?.session,
+  link: () => location.hash.match(/^#(login|token)=(.*)/),
 
-  // redeem takes a code out of the address, and reports whether it has signed in with it.
+  // redeem takes a link's secret out of the address, and signs in with it.
   async redeem() {
-    if (!location.hash.startsWith(prefix)) {
-      return false;
+    const [, kind, secret] = login.link() ?? [];
+    if (!kind) {
+      return;
     }
-    const body = JSON.stringify({ Code: location.hash.slice(prefix.length) });
     history.replaceState(null, '', '#/');
     try {
-      const { value } = await call('PUT', address, { body });
-      sessionStorage.setItem(key, JSON.stringify(value));
-      token.set(value.Session);
-      return true;
+      await (kind === 'token' ? useToken(secret) : useCode(secret));
+      login.offerToStay = kind === 'token' && !credential.stays;
     } catch (e) {
       login.failure = /** @type {Error} */ (e).message;
-      return false;
     }
   },
 
   async end() {
-    if (login.get()) {
-      await call('DELETE', address).catch(() => {}); // else it ends with its time
-    }
-    sessionStorage.removeItem(key);
+    const ending = login.get() && call('DELETE', address).catch(() => {}); // else it ends with its time
+    credential.set(undefined); // at once, even if the agent does not respond
+    await ending;
   },
 };

@@ -50,7 +50,7 @@ func TestAccess(t *testing.T) {
 	p.clickAndLoad("Sign in")
 	p.open("services/shop")
 	p.until(`[...document.querySelectorAll("main button")].some((b) => b.innerText === "Drain..." && !b.disabled)`)
-	testutil.Equal(t, value[bool](p, `location.href.includes("1111-") || document.cookie !== "" || JSON.stringify(localStorage).includes("1111-")`), false)
+	testutil.Equal(t, value[bool](p, `location.href.includes("1111-") || document.cookie.includes("1111-") || JSON.stringify(localStorage).includes("1111-")`), false)
 
 	// A token for keys only is one, even if it sees no host. When it is deleted, the page says so.
 	a.put("/v1/acl/policy", map[string]any{"Name": "keys", "Rules": `key_prefix "" { policy = "read" }`})
@@ -67,7 +67,7 @@ func TestAccess(t *testing.T) {
 	p.until(`document.querySelector("textarea")?.value === "blue"`)
 	_, err := a.try("DELETE", "/v1/acl/token/"+made.AccessorID, nil)
 	testutil.NoError(t, err)
-	p.says("Your token is not known here, or it has expired.")
+	p.says("Your token has expired, was revoked, or is not known here.")
 
 	checkLogin(t, a, p)
 }
@@ -82,6 +82,7 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	}
 	const drain = `[...document.querySelectorAll("main button")].find((b) => b.innerText === "Drain...")`
 	readOnly := url()
+	p.base = a.url
 	p.do(chromedp.Navigate(readOnly))
 	p.says("1 of 1 instance on 1 host are healthy")
 	testutil.Equal(t, value[bool](p, `navigation.entries().some((e) => e.url.includes("login"))`), false)
@@ -89,7 +90,11 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	p.until(drain + `?.title.includes("read-only")`)
 	p.open("access")
 	p.says("Signed in by berth ui until")
-	p.clickAndLoad("Sign out")
+	second := p.newTab("#/access")
+	second.says("Signed in by berth ui until")
+	second.clickAndLoad("Sign out")
+	p.toFront()
+	p.says("Not signed in.")
 	value[string](p, "location.href = "+quote(readOnly))
 	p.says("This login has expired or was used before")
 	value[string](p, "location.href = "+quote(url("-write")))

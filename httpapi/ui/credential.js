@@ -1,0 +1,65 @@
+// The secret that all tabs of this browser send to the agent, and how long the browser keeps it.
+//
+// localStorage is private to this port, but outlives the browser. A session cookie ends with the
+// browser, but is also sent to the host's other ports, where containers listen. So a temporary login
+// is encrypted with a one-time pad: localStorage has the result, and the cookie has only the pad.
+
+/** @typedef {{secret: string, session?: {ReadOnly: boolean, Expires: string}}} Login */
+
+const key = `berth-login:${location.pathname}`; // a proxy may serve several agents
+const cookie = `berth-pad-${location.port}=`;
+
+/** @type {(bytes: number[], pad: number[]) => number[]} */
+const xor = (bytes, pad) => bytes.map((byte, n) => byte ^ pad[n]);
+
+/** @param {Login} login */
+function encrypt(login) {
+  const bytes = [...new TextEncoder().encode(JSON.stringify(login))];
+  const pad = [...crypto.getRandomValues(new Uint8Array(bytes.length))];
+  document.cookie = `${cookie}${pad.join('.')}; SameSite=Lax`;
+  return xor(bytes, pad);
+}
+
+/**
+ * @param {number[]} bytes
+ * @returns {Login | undefined} nothing if the cookie is gone or was overwritten
+ */
+function decrypt(bytes) {
+  const found = document.cookie.split('; ').find((c) => c.startsWith(cookie)) ?? '';
+  const pad = found.slice(cookie.length).split('.').map(Number);
+  try {
+    return JSON.parse(new TextDecoder().decode(Uint8Array.from(xor(bytes, pad))));
+  } catch {
+    return undefined;
+  }
+}
+
+let stored = localStorage.getItem(key);
+const { lasting, temporary = [] } = JSON.parse(stored ?? '{}');
+
+export const credential = {
+  /** @type {Login | undefined} */
+  login: lasting ?? decrypt(temporary),
+  stays: Boolean(lasting),
+
+  /** @param {Login | undefined} login replaces that of every tab */
+  set(login, stays = false) {
+    Object.assign(credential, { login, stays });
+    if (login) {
+      const record = stays ? { lasting: login } : { temporary: encrypt(login) };
+      localStorage.setItem(key, JSON.stringify(record));
+    } else {
+      localStorage.removeItem(key);
+    }
+    stored = localStorage.getItem(key);
+  },
+};
+
+// A page in the back/forward cache gets no storage events, so it looks again when it is shown.
+for (const event of ['storage', 'pageshow']) {
+  addEventListener(event, () => {
+    if (localStorage.getItem(key) !== stored) {
+      location.reload(); // which also discards what the former login has read
+    }
+  });
+}

@@ -1,0 +1,148 @@
+package browser
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/cdp"
+	cdppage "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"berth/internal/testkit/testagent"
+	"berth/internal/testkit/testutil"
+)
+
+const stayBox = `document.querySelector("input[name=stay]")`
+
+// newTab opens a tab beside p as a bookmark does: it has no opener, and inherits no sessionStorage.
+func (p *page) newTab(fragment string) *page {
+	p.t.Helper()
+	ctx, cancel := chromedp.NewContext(p.ctx)
+	p.t.Cleanup(cancel)
+	testutil.NoError(p.t, chromedp.Do(ctx))
+	tab := &page{t: p.t, ctx: ctx, base: p.base}
+	tab.do(chromedp.Navigate(p.base + "/ui/" + fragment))
+	return tab
+}
+
+func (p *page) toFront() {
+	p.do(chromedp.Func(func(ctx context.Context, tab *chromedp.Target) error {
+		_, err := cdp.Call(ctx, tab, cdppage.BringToFront, cdp.Empty{})
+		return err
+	}))
+}
+
+// pictures is picture at the widths of a phone and a desktop.
+func (p *page) pictures(name string) {
+	p.size(390, 844)
+	p.picture(name + "-phone")
+	p.size(1440, 900)
+	p.picture(name)
+}
+
+// inBrowser starts Chromium with a profile, and quits it after visit. Pages of berth.example are no secure context.
+func inBrowser(t *testing.T, profile string, a *agent, visit func(*page)) {
+	t.Helper()
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.StartTimeout(soon),
+		chromedp.ExecPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium")), chromedp.UserDataDir(profile),
+		chromedp.Flag("host-resolver-rules", "MAP berth.example 127.0.0.1"), chromedp.Flag("no-proxy-server", true))
+	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	defer stop()
+	ctx, _ := chromedp.NewContext(allocator)
+	testutil.NoError(t, chromedp.Do(ctx))
+	visit(&page{t: t, ctx: ctx, base: strings.Replace(a.url, "127.0.0.1", "berth.example", 1)})
+	testutil.NoError(t, chromedp.Cancel(ctx))
+}
+
+func TestBookmark(t *testing.T) {
+	t.Parallel()
+	const (
+		management = "11111111-1111-1111-1111-111111111111"
+		name       = `<img src=x> Ann's <b>phone`
+		signedIn   = "1 of 1 instance on 1 host"
+		signedOut  = "This cluster shows nothing to clients without a token."
+	)
+	a := startServer(t, "host-1", "", "-config", "{http_config: {allowed_hosts: [berth.example]}, "+
+		"acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+management+"}}}")
+	a.token = management
+	testutil.Eventually(t, soon, 10*time.Millisecond, func() error {
+		_, err := a.try("PUT", "/v1/kv/password", "secret")
+		return err
+	})
+	a.service("shop", "shop-1", "passing", "")
+	command := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token, "-bookmark", name)
+	out, err := command.CombinedOutput()
+	testutil.NoError(t, err)
+	printed := regexp.MustCompile(`(?s)(#token=(\S+)).*-accessor-id (\S+)`).FindStringSubmatch(string(out))
+	link, secret, accessor, profile := printed[1], printed[2], printed[3], t.TempDir()
+
+	inBrowser(t, profile, a, func(browser *page) {
+		waiting := browser.newTab("")
+		waiting.says(signedOut)
+		p := browser.newTab(link)
+		p.says(signedIn)
+		p.until(`!isSecureContext && ` + stayBox + `.checked === false`)
+		p.pictures("login-link")
+		visible := value[string](p, `location.href + document.cookie + JSON.stringify(localStorage)`)
+		testutil.Equal(t, strings.Contains(visible, secret), false)
+		checkBookmarksScreens(p, name)
+		waiting.toFront()
+		waiting.says(signedIn)
+		browser.newTab("#token=wrong").says(signedIn)
+	})
+	inBrowser(t, profile, a, func(browser *page) {
+		browser.newTab("").says(signedOut)
+		p := browser.newTab(link)
+		p.says(signedIn)
+		value[bool](p, stayBox+`.click(), true`)
+		browser.newTab(link).says(signedIn) // which keeps the choice
+	})
+	a.kill()
+	a.start()
+	inBrowser(t, profile, a, func(browser *page) {
+		p := browser.newTab("")
+		p.says(signedIn)
+		browser.newTab("#/access").clickAndLoad("Sign out")
+		p.toFront()
+		p.says(signedOut)
+
+		p.fill("ACL token", secret)
+		value[bool](p, stayBox+`.click(), true`)
+		p.clickAndLoad("Sign in")
+		p.says(signedIn)
+		p.show("access")
+		p.until(stayBox + `.checked`)
+		p.show("")
+
+		_, err := a.try("DELETE", "/v1/acl/token/"+accessor, nil)
+		testutil.NoError(t, err)
+		p.says("Your token has expired, was revoked")
+		p.says("sudo berth ui -bookmark phone")
+		p.pictures("login-revoked")
+		browser.newTab("").says("Your token has expired, was revoked")
+		browser.newTab(link).says("This link has expired, was revoked")
+	})
+}
+
+func checkBookmarksScreens(p *page, name string) {
+	p.says("Everything is healthy")
+	for screen, text := range map[string]string{
+		"hosts":    "host-1",
+		"activity": "shop",
+		"cluster":  "leads",
+		"keys":     "it lacks key:read",
+		"access":   "Bookmark: " + name + " (ui-bookmark) until",
+	} {
+		p.show(screen)
+		p.until(`document.querySelector("main").innerText.includes(` + quote(text) + `)`)
+		p.pictures("login-" + screen)
+	}
+	p.show("services/shop")
+	p.until(`[...document.querySelectorAll("main button")].find((b) => b.innerText === "Drain...").disabled`)
+}
