@@ -34,7 +34,8 @@ func SetPort(port *int, ports []berth.ServicePort) (warning string, err error) {
 	}
 	*port = Port(*port, ports)
 	if others := otherPorts(*port, ports); others != "" {
-		warning = fmt.Sprintf("only the default port is kept: register %.300q as separate services", others)
+		warning = fmt.Sprintf("only the default port is kept: in place of ports, set port to %d, "+
+			"and for each of %.300q define a service with its own name and port", *port, others)
 	}
 	return warning, nil
 }
