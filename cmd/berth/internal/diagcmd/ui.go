@@ -15,8 +15,8 @@ import (
 var uiSpecs = []cli.Spec{{
 	Name: "ui", Synopsis: "Print a URL that opens the web UI, signed in",
 	Help: "The URL works once, within 5 minutes. The login has your permissions, but only reads unless you give\n" +
-		"-write. It ends when the agent restarts. Only the URL goes to stdout.\n" +
-		"For a phone or a bookmark, run `sudo berth ui -bookmark phone` on a server.\n" +
+		"-write. It ends when the agent restarts. Only the URL goes to stdout.\n\n" +
+		"For a phone or a bookmark, run this on a server:\n\n  sudo berth ui -bookmark phone\n\n" +
 		"That URL works for 90 days, also after restarts. It is read-only, and shows no keys or tokens. The\n" +
 		"command prints how to revoke it; `berth acl token list` finds it later.",
 	New: func() cli.Action { return new(uiCommand) },
