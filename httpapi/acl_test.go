@@ -165,6 +165,7 @@ var refusals = []struct{ method, path, body, rules string }{
 	{"GET", "/v1/agent/resolve?name=a", "", `agent "NODE" { policy = "read" }`},
 	{"GET", "/v1/agent/monitor", "", `agent "NODE" { policy = "read" }`},
 	{"GET", "/v1/agent/host", "", `operator = "read"`},
+	{"PUT", "/v1/agent/notify/test", "", `agent "NODE" { policy = "write" }`},
 	{"PUT", "/v1/agent/reload", "", `agent "NODE" { policy = "write" }`},
 	{"PUT", "/v1/agent/join/127.0.0.9", "", `agent "NODE" { policy = "write" }`},
 	{"PUT", "/v1/agent/token/dns", `{"Token":"x"}`, `agent "NODE" { policy = "write" }`},

@@ -30,6 +30,7 @@ var fuzzedRequests = []struct{ method, target, body string }{
 	{"PUT", "/v1/agent/check/pass/own?note=a", ""}, {"PUT", "/v1/agent/check/warn/own", ""}, {"PUT", "/v1/agent/check/fail/own", ""},
 	{"PUT", "/v1/agent/service/maintenance/w1?enable=true&reason=x&for=30m", ""}, {"PUT", "/v1/agent/maintenance?enable=false", ""},
 	{"PUT", "/v1/agent/join/127.0.0.1?wan=1", ""}, {"PUT", "/v1/agent/leave", ""}, {"PUT", "/v1/agent/force-leave/dead?prune", ""}, {"PUT", "/v1/agent/reload", ""},
+	{"PUT", "/v1/agent/notify/test", ""},
 	{"DELETE", "/v1/internal/ui/login", ""},
 	{"PUT", "/v1/agent/token/default", `{"Token":"t"}`},
 	{"GET", "/v1/agent/self", ""}, {"GET", "/v1/agent/version", ""}, {"GET", "/v1/agent/host", ""}, {"GET", "/v1/agent/members?wan=1&filter=Name==n1", ""},
@@ -116,6 +117,7 @@ func everything(c *httpapi.Config) {
 	c.Metrics, c.Gatherer = endingMetrics{}, prometheus.NewRegistry()
 	c.Logs, c.Explainer, c.Tokens = &logTap{}, explainer{}, takesTokens{}
 	c.Failovers, c.Remover, c.ClientRemover, c.Domains = oneFailover{}, removesAny{}, removesAny{}, noDomains{}
+	c.SendTest = func(context.Context, string) (string, error) { return "", nil }
 	c.Reload = func(context.Context) (any, error) { return nil, nil }
 	c.AcceptDatacenter = func(context.Context, string) (string, error) { return "ID", nil }
 	c.Certificates = fakeCertificates{}

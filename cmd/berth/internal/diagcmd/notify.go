@@ -21,7 +21,7 @@ To set a receiver, add this to /etc/berth/berth.yaml on each server, and run ` +
     format: json    # or slack, or ntfy
 
 For a program, write command: [/usr/local/bin/page-me] in place of those two keys.`,
-	New: cli.Simple((*cli.FlagSet).HTTP, notifyTest),
+	New: cli.Showing((*cli.FlagSet).HTTP, notifyTest),
 }}
 
 func notifyTest(e *cli.Env, args []string) int {
@@ -37,7 +37,8 @@ func notifyTest(e *cli.Env, args []string) int {
 		return e.Errorf("Error: the agent runs a version that cannot send a test: upgrade and restart it")
 	case err != nil:
 		return e.Errorf("Error: %v", err)
-	case !result.Delivered:
+	}
+	if e.Result(result); !result.Delivered {
 		return e.Errorf("Error: not delivered: %s\nIf you change the section notify, run `berth reload` before the next test.",
 			plain.Line(result.Response))
 	}
