@@ -80,7 +80,7 @@ func TestExplain_URLs(t *testing.T) {
 	check("https://me:"+secret+"/x@wiki.lan", 1, "no valid URL")
 	check("https://me:"+secret+"@wiki.lan wiki", 1, "name one")
 
-	a.wait("-timeout", "1ms", "exact.apps.lan").mustSay(t, 1, `did you mean "wiki"`)
+	a.wait("exact.apps.lan").mustSay(t, 0, "healthy in DNS: n1:wiki-1:80")
 
 	shop := fmt.Sprint("https://shop.apps.lan:", gateway)
 	r := a.run("explain", shop)

@@ -90,6 +90,11 @@ func (c *waitCommand) lookInCatalog(e *cli.Env) (seen sighting, err error) {
 			return seen, err
 		}
 	}
+	if len(entries) == 0 && len(seen.local) == 0 && !c.serviceOnly && strings.Contains(c.name, ".") {
+		if entries, err = l.byHostName(); err != nil {
+			return seen, err
+		}
+	}
 	seen.repeated = l.judged
 	if seen.service, err = l.candidates(entries); err == nil && !c.serviceOnly && len(seen.local) == 0 {
 		seen.unserved = l.unserved(entries)
@@ -125,8 +130,20 @@ func (l *catalogLook) otherName(s *berth.ServiceInstance) []string {
 	return []string{l.nameInDNS(s)}
 }
 
-func (l *catalogLook) isHostOf(s *berth.ServiceInstance) bool {
-	return s.HasDNSName(strings.ToLower(strings.TrimSuffix(l.name, ".")) + ".")
+func (l *catalogLook) hostName() string {
+	return strings.ToLower(strings.TrimSuffix(l.name, ".")) + "."
+}
+
+func (l *catalogLook) isHostOf(s *berth.ServiceInstance) bool { return s.HasDNSName(l.hostName()) }
+
+// byHostName finds the instances that have the name in SERVICE_HOSTS, or in their definition's hosts.
+func (l *catalogLook) byHostName() ([]*berth.HealthEntry, error) {
+	services, err := l.catalog().Services(l.e.Ctx, inventory.HoldersOf(l.hostName()))
+	if err != nil || len(services) == 0 {
+		return nil, err
+	}
+	list, err := l.instances(slices.Min(slices.Collect(maps.Keys(services)))) // a name has one owner
+	return having(list, l.isHostOf), err
 }
 
 func (l *catalogLook) nameInDNS(s *berth.ServiceInstance) string {
@@ -170,7 +187,7 @@ func (l *catalogLook) instances(service string) ([]*berth.HealthEntry, error) {
 	return list, nil
 }
 
-// byOtherNames finds instances by the alias of their service, by a host name, or by their container on any host.
+// byOtherNames finds instances by the alias of their service, or by their container on any host.
 func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 	name := strings.ToLower(strings.ReplaceAll(l.name, "_", "-"))
 	filter := fmt.Sprintf("ServiceName == %s or ServiceMeta[%q] matches %s or ServiceMeta[%q] matches %s",
@@ -189,7 +206,7 @@ func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 			s := x.Service
 			container := s.HasDNSName(name+".container") || s.HasDNSName(name+".project") ||
 				inventory.IsIDOf(name[:min(12, len(name))], s.Meta[berth.MetaContainer])
-			if s.Name == name || servicename.Matches(s, name) || (container || l.isHostOf(s)) && !l.serviceOnly {
+			if s.Name == name || servicename.Matches(s, name) || container && !l.serviceOnly {
 				found = append(found, x)
 			}
 		}
