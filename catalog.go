@@ -209,6 +209,9 @@ const (
 	MetaNodeVersion = "consul-version"
 )
 
+// MetaContainerName is the metadata key with a container's name, if SERVICE_ID has taken that out of the instance's ID.
+const MetaContainerName = "berth-container-name"
+
 // MetaDNSHold is the metadata key with which a service opts out of dns_config.hold_last_healthy, by
 // the value "false". It has no reserved prefix, so that every source can set it.
 const MetaDNSHold = "dns_hold"

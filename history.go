@@ -23,6 +23,8 @@ type HistoryEntry struct {
 	ByName    string `json:",omitempty" codec:"-"`          // description of that token now
 
 	ContainerID string `json:"-" codec:",omitempty"` // its beginning
+	// ContainerName is set by the HTTP API if ServiceID lacks the container's name. Container is then the container's ID.
+	ContainerName string `json:",omitempty" codec:"-"`
 }
 
 // Values of HistoryEntry.Kind.

@@ -31,3 +31,19 @@ func (s *ServiceInstance) HasDNSName(name string) bool {
 	}
 	return false
 }
+
+// ContainerName returns the name of the instance's container, or "" if it has none or the name is not known.
+func (s *ServiceInstance) ContainerName() string {
+	if name := s.Meta[MetaContainerName]; name != "" || s.Meta[MetaContainer] == "" {
+		return name
+	}
+	if parts := strings.Split(s.ID, ":"); len(parts) > 2 && strings.EqualFold(parts[0], s.Node) {
+		return parts[1] // of node:container:port
+	}
+	for name := range s.DNSNames() { // an older agent gives only the name's spelling in DNS
+		if container, ok := strings.CutSuffix(name, ".container"); ok {
+			return container
+		}
+	}
+	return ""
+}

@@ -152,7 +152,7 @@ function instance(i, x) {
     tags: i.Tags.filter((tag) => !proxyLabel.test(tag)), allTags: i.Tags,
     backup: Boolean(i.Backup), proxied: Boolean(i.Proxied), unproven: i.Unproven ?? '',
     omitted: i.State === 'healthy' && unrouted.includes(i.Verdict) ? i.Reason : '',
-    version: i.Version || '', image: i.Image || '', container: i.Container ? containerName(i) : '', by: { docker: 'label', config: 'file' }[i.Source] || 'API',
+    version: i.Version || '', image: i.Image || '', container: i.ContainerName || (i.Container ? containerName(i) : ''), by: { docker: 'label', config: 'file' }[i.Source] || 'API',
     started: time(i.Started), status: x.alive ? given[i.State] || states[i.Status] : 'lost', since: time(i.Since), until: time(worst?.Until),
     checks: (i.Checks || []).map((c) => ({ ...c, status: states[c.Status], since: time(c.Since) })),
   };
@@ -161,7 +161,7 @@ function instance(i, x) {
 // resting has the states in which an instance is out of DNS without a fault.
 export const resting = ['drained', 'starting', 'stopping'];
 
-// containerName is the middle of an ID such as db-1:shop_web_3:8080, which is how containers are registered unless a label says otherwise.
+// containerName is for an older server, which sends no name: the middle of an ID such as db-1:shop_web_3:8080.
 const containerName = (i) => i.ID.split(':').length === 3 ? i.ID.split(':')[1] : i.Container;
 
 export const compare = (a, b) => a < b ? -1 : a > b ? 1 : 0;

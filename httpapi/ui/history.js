@@ -23,7 +23,7 @@ import { brief } from './parts.js';
 /** @type {Record<string, string>} */
 const states = { passing: 'ok', warning: 'warn', critical: 'out', '': 'none' };
 /** @type {Record<string, string>} */
-const sources = { api: 'API', file: 'file' };
+const sources = { api: 'an API request', file: 'a configuration file' };
 
 /**
  * @param {Record<string, string>} entry of /v1/catalog/changes
@@ -46,10 +46,10 @@ function change(entry, dc) {
     host: entry.Node,
     dc,
     id: entry.ServiceID,
-    name: entry.Container || entry.ServiceID,
+    name: entry.ContainerName || entry.Container || entry.ServiceID,
     cause: needsCause ? brief(entry.Text) : '',
     exit,
-    by: entry.ByName || entry.By || sources[entry.Cause] || '',
+    by: entry.ByName?.replace(/^Commands of (?=root on )/, '') || entry.By || sources[entry.Cause] || '',
     person: Boolean(entry.By),
   };
 }

@@ -21,6 +21,7 @@ const columns = {
 const cells = {
   Instance: (i) => [
     h('span', { title: i.id }, i.container || i.id),
+    i.container && !i.id.split(':').includes(i.container) && h('small', {}, ` ID\u00a0${i.id}`),
     i.by !== 'label' && h('small', {}, ` by\u00a0${i.by}`),
   ],
   Service: (i) => to.service(i.service),

@@ -14,7 +14,7 @@ export function matcher(query) {
       const has = (i, test) => fields[field](i).some((v) => test(v.toLowerCase())), whole = fleet.instances.some((i) => has(i, (v) => v === value));
       return (i) => has(i, (v) => whole ? v === value : v.startsWith(value)); // service:shop is not shop-api
     }
-    return (i) => [i.service, i.host, i.address, i.version, i.id, ...i.allTags].some((v) => v.toLowerCase().includes(word));
+    return (i) => [i.service, i.host, i.address, i.version, i.id, i.container, ...i.allTags].some((v) => v.toLowerCase().includes(word));
   });
   return (i) => parts.every((matches) => matches(i));
 }

@@ -44,6 +44,8 @@ type FleetInstance struct {
 	Since     *time.Time     `json:",omitempty"`
 	Checks    []FailingCheck `json:",omitempty"` // the worst first
 
+	ContainerName string `json:",omitempty"`
+
 	// These are those of choice.Assessment. A verdict depends on other nodes, so only a Whole response has it.
 	State           choice.State `json:",omitempty"`
 	Verdict, Reason string       `json:",omitempty"`

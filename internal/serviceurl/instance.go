@@ -22,6 +22,8 @@ type Instance struct {
 	Protocol  string // tcp, udp or sctp
 	Routes    []Route
 
+	ContainerName string `json:",omitempty"` // as Docker spells it, where Name is spelt as in DNS
+
 	// These are those of choice.Assessment.
 	State           choice.State `json:",omitempty"`
 	Verdict, Reason string       `json:",omitempty"`
@@ -40,7 +42,7 @@ type Route struct {
 func (s *service) instance(e *berth.HealthEntry, host *view, advice Client) Instance {
 	in := Instance{
 		ID: e.Service.ID, Name: instanceName(e.Service), Node: e.Node.Name, Status: e.Status(),
-		Container: e.Service.Meta[berth.MetaContainer], Protocol: protocol(e.Service),
+		Container: e.Service.Meta[berth.MetaContainer], ContainerName: e.Service.ContainerName(), Protocol: protocol(e.Service),
 	}
 	a := s.assessed[e]
 	in.State, in.Verdict, in.Reason = a.State, a.Verdict.Name(), a.Reason

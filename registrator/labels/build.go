@@ -249,6 +249,9 @@ func (b *builder) addInstance(a *accepted, name serviceName, nth int, group bool
 	def.Tags, def.Meta, def.Weights = append(b.tags(a.port, vars), b.labels.of(a, nth, name.dns)...), b.meta(a.port, name), b.weights(a.port)
 	b.addInnerPort(def, a.port)
 	b.addSwarmMeta(def, a.port)
+	if from != "default" && len(def.Meta) < maxMetaPairs {
+		def.Meta[berth.MetaContainerName] = cut(b.c.Name, maxMetaValue)
+	}
 	if yes, ok := b.keys.yesNo("enable_tag_override", b.keys.value(a.port, "enable_tag_override")); ok {
 		def.EnableTagOverride = yes
 	}

@@ -218,7 +218,8 @@ func (s *subject) describe(e *berth.HistoryEntry) string {
 	}
 	if row := cmp.Or(s.service.is, s.service.was); row != nil {
 		e.Node, e.Service, e.ServiceID = row.Node, row.Name, row.ID
-		e.Container, e.ContainerID = containerName(row), row.Meta[berth.MetaContainer]
+		e.ContainerID = row.Meta[berth.MetaContainer]
+		e.Container = cmp.Or(row.ContainerName(), e.ContainerID)
 	}
 	return instanceChanges(s.service.was, s.service.is)
 }
@@ -333,16 +334,6 @@ func (t *rows) appendHistory(e *berth.HistoryEntry) {
 	t.history = append(t.history, e)
 	t.history = t.history[max(0, len(t.history)-maxHistory):]
 	t.recorded = true
-}
-
-// containerName is the second part of an ID that the registrator has made: node:container:port.
-func containerName(s *berth.ServiceInstance) string {
-	node, rest, _ := strings.Cut(s.ID, ":")
-	name, _, hasPort := strings.Cut(rest, ":")
-	if id := s.Meta[berth.MetaContainer]; id == "" || !hasPort || name == "" || !strings.EqualFold(node, s.Node) {
-		return id
-	}
-	return name
 }
 
 func addressOf(s *berth.ServiceInstance) string {

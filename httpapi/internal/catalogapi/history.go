@@ -2,6 +2,7 @@ package catalogapi
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"berth"
@@ -63,11 +64,17 @@ func (h *Handlers) withTokenNames(c *web.Call, all []*berth.HistoryEntry) ([]*be
 			}
 			names[e.By] = name
 		}
-		if out[i] = e; name != "" {
-			named := *e
-			named.ByName = name
-			out[i] = &named
-		}
+		out[i] = shownEntry(*e, name)
 	}
 	return out, nil
+}
+
+// shownEntry completes a stored entry for the API, whose clients expect a name in Container only if ServiceID has it.
+func shownEntry(e berth.HistoryEntry, byName string) *berth.HistoryEntry {
+	e.ByName = byName
+	defaultID := strings.HasPrefix(strings.ToLower(e.ServiceID), strings.ToLower(e.Node+":"+e.Container+":"))
+	if !defaultID && e.ContainerID != "" && e.Container != e.ContainerID {
+		e.Container, e.ContainerName = e.ContainerID, e.Container
+	}
+	return &e
 }

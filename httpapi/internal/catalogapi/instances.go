@@ -102,7 +102,7 @@ func newFleetInstance(n *berth.Node, s *berth.ServiceInstance, checks []*berth.C
 		ID: s.ID, Service: s.Name, Address: cmp.Or(s.Address, n.Address), Tags: web.List(s.Tags), Source: cmp.Or(s.Meta[berth.MetaSource], berth.SourceAPI),
 		Container: s.Meta[berth.MetaContainer], Image: s.Meta[berth.MetaImage], Started: s.Meta[berth.MetaStarted], Status: berth.StatusPassing,
 		Version: cmp.Or(s.Meta["version"], imageTag(s.Meta[berth.MetaImage])), Backup: choice.IsBackup(s),
-		Proxied: proxied.Is(s.Meta), Unproven: s.Meta[proxied.MetaUnproven],
+		Proxied: proxied.Is(s.Meta), Unproven: s.Meta[proxied.MetaUnproven], ContainerName: s.ContainerName(),
 	}
 	if s.Port > 0 {
 		out.Address = net.JoinHostPort(out.Address, strconv.Itoa(s.Port))

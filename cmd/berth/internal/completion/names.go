@@ -129,7 +129,7 @@ func (c *completer) containers() (names []string) {
 	})
 	for _, in := range inventory.Instances(all) {
 		if node == "" || strings.EqualFold(node, in.Node) {
-			names = append(names, in.ContainerName())
+			names = append(names, in.ShortID())
 		}
 	}
 	reports := read(c, func(ctx context.Context, agent *client.Client) ([]berth.ContainerReport, error) {

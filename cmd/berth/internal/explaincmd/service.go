@@ -112,9 +112,11 @@ func (m *nameMatch) listInstances(service, why string) explainedService {
 	rows := [][]string{{"Instance", "Host", "Container", "Health", "Registered at"}}
 	for _, x := range m.services[service] {
 		at := net.JoinHostPort(cmp.Or(x.Service.Address, x.Node.Address), strconv.Itoa(x.Service.Port))
-		rows = append(rows, []string{
-			x.Service.ID, x.Node.Name, cmp.Or(x.Service.Meta[berth.MetaContainer], "-"), x.Status(), at,
-		})
+		container := cmp.Or(x.Service.Meta[berth.MetaContainer], "-")
+		if m.e.Width() > 0 {
+			container = cmp.Or(x.Service.ContainerName(), container)
+		}
+		rows = append(rows, []string{x.Service.ID, x.Node.Name, container, x.Status(), at})
 	}
 	field(m.e, "Service", service)
 	m.e.Printf("")
@@ -129,6 +131,9 @@ func printInstances(e *cli.Env, r *serviceurl.Report, probes [][]probe) {
 	rows := [][]string{{"Instance", "Host", "Health", "Address", "Connection"}}
 	var causes notes
 	for i, in := range r.Instances {
+		if e.Width() > 0 {
+			in.Name = cmp.Or(in.ContainerName, in.Name)
+		}
 		who := in.Name + " on " + in.Node
 		if in.Unhealthy != "" {
 			causes.add("not in DNS: "+in.Unhealthy, who)

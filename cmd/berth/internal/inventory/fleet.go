@@ -2,6 +2,7 @@
 package inventory
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -26,8 +27,8 @@ type Instance struct {
 	apitypes.FleetInstance
 }
 
-// ContainerName is the name that the container has if no label gives the instance another ID.
-func (x *Instance) ContainerName() string {
+// ShortID is the container's name in an ID such as node:container:port, or else the whole ID.
+func (x *Instance) ShortID() string {
 	if parts := strings.Split(x.ID, ":"); len(parts) > 2 {
 		return parts[1]
 	}
@@ -36,7 +37,8 @@ func (x *Instance) ContainerName() string {
 
 // HasName reports whether name is the instance's service, host, ID, container, version, address or one of its tags.
 func (x *Instance) HasName(name string) bool {
-	return slices.ContainsFunc(append([]string{x.Service, x.Node, x.ID, x.ContainerName(), x.Version, x.Address}, x.Tags...), func(s string) bool { return strings.EqualFold(s, name) })
+	names := []string{x.Service, x.Node, x.ID, x.ShortID(), cmp.Or(x.ContainerName, x.ID), x.Version, x.Address}
+	return slices.ContainsFunc(append(names, x.Tags...), func(s string) bool { return strings.EqualFold(s, name) })
 }
 
 // Place returns the ID and the host of an instance, for people.

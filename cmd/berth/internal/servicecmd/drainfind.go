@@ -46,6 +46,14 @@ func (c *drainCommand) find(e *cli.Env, name string) ([]*berth.HealthEntry, erro
 			return []bool{false, strings.HasPrefix(x.Service.Meta[berth.MetaContainer], id), false}
 		})
 	}
+	if len(found) == 0 && name != "" { // with SERVICE_ID, the ID lacks the container's name
+		if all, err = c.read(e, `ServiceMeta["`+berth.MetaContainerName+`"] == `+client.Quote(name)); err != nil {
+			return nil, err
+		}
+		found = c.meanings(all, func(x *berth.HealthEntry) []bool {
+			return []bool{false, x.Service.ContainerName() == name, false}
+		})
+	}
 	switch len(found) {
 	case 0:
 		return nil, fmt.Errorf("%w %q%s; `berth catalog services` lists the services", errNoSuchName, name, c.onHost())

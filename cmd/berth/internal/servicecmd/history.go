@@ -53,6 +53,12 @@ func (c *historyCommand) Run(e *cli.Env, args []string) int {
 		defer inventory.SuggestIfUnknown(e, about)
 		return e.Nothing("No changes. An earlier -since shows older ones.")
 	}
+	if e.Width() > 0 {
+		all = slices.Clone(all) // the result keeps its words
+		for i := range all {
+			all[i] = reworded(all[i])
+		}
+	}
 	e.Table(historyRows(all, time.Now()))
 	return 0
 }
@@ -84,4 +90,34 @@ func historyWhy(x *berth.HistoryEntry) string {
 // causes are shown when there is nothing better to say.
 var causes = map[string]string{
 	berth.CauseContainer: "its container", berth.CauseFile: "configuration file", berth.CauseAPI: "API request", berth.CauseAgent: "its agent",
+}
+
+// reworded returns an entry in the words for a terminal. Scripts keep those that they know.
+func reworded(x berth.HistoryEntry) berth.HistoryEntry {
+	x.Container = cmp.Or(x.ContainerName, x.Container)
+	if host, ok := strings.CutPrefix(x.ByName, "Commands of root on "); ok {
+		x.ByName = "root on " + host
+	}
+	if x.Text == "" && x.By == "" {
+		x.Text = plainCauses[x.Cause]
+		if x.Kind == berth.KindDeregistered && x.Service != "" {
+			x.Text = cmp.Or(removalCauses[x.Cause], x.Text)
+		}
+	}
+	return x
+}
+
+var plainCauses = map[string]string{
+	berth.CauseContainer: "the container changed",
+	berth.CauseFile:      "a configuration file changed",
+	berth.CauseAPI:       "requested through the API",
+	berth.CauseCheck:     "a health check changed",
+	berth.CauseGossip:    "the host's membership changed",
+	berth.CauseAgent:     "reported by the host's agent",
+}
+
+var removalCauses = map[string]string{
+	berth.CauseContainer: "the container stopped or no longer provides it",
+	berth.CauseFile:      "no configuration file defines it any more",
+	berth.CauseAgent:     "the host's agent no longer has this instance",
 }

@@ -135,7 +135,7 @@ func (c *instancesCommand) Run(e *cli.Env, args []string) int {
 	case len(found) == 0:
 		return e.Nothing("No instances.")
 	}
-	e.Table(instanceRows(found, time.Now()))
+	e.Table(instanceRows(found, time.Now(), e.Width() > 0))
 	return 0
 }
 
@@ -167,13 +167,16 @@ func markFailedHosts(all []inventory.Instance) {
 	}
 }
 
-func instanceRows(all []inventory.Instance, now time.Time) [][]string {
+func instanceRows(all []inventory.Instance, now time.Time, terminal bool) [][]string {
 	rows := [][]string{{"Service", "Where", "Address", "Status", "Since", "Why"}}
 	for i := range all {
 		x := &all[i]
 		where, since := x.Node, ""
-		if name := x.ContainerName(); name != x.Service {
-			where += "/" + name
+		switch id := x.ShortID(); {
+		case terminal && x.ContainerName != "" && x.ContainerName != id:
+			where += "/" + x.ContainerName + " (ID " + x.ID + ")"
+		case id != x.Service:
+			where += "/" + id
 		}
 		if !orZero(x.Since).IsZero() {
 			since = cli.ShortTime(*x.Since, now)
