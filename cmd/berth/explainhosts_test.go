@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 
 	"berth/cmd/berth/internal/explaincmd"
@@ -33,6 +34,9 @@ func TestExplain_NamesOfAProxy(t *testing.T) {
 		a.run("explain", name).endsWith(t, "URL: https://proxy.service.consul")
 	}
 	mustShow(t, onTerminal(t, "explain nas.lan", append(a.environ(), noColour)...), "URL: https://nas.lan")
+	if got := onTerminal(t, "explain proxy", a.environ()...); strings.Contains(got, "https://proxy.service.consul") {
+		t.Errorf("a URL without a certificate is offered:\n%s", got)
+	}
 	a.want("domain", "add", "-proxy-labels", "lan")
 	a.run("explain", "proxy").endsWith(t, "URL: https://proxy.service.consul")
 	for _, name := range []string{"nas.lan", "zone.lan", "router.lan"} {

@@ -25,7 +25,7 @@ import { copyableURL } from './url.js';
  */
 
 /** @typedef {{Program: string, Text?: string, Note: string}} Snippet serviceurl.Snippet in Go */
-/** @typedef {{URL: string, Via: string}} Link serviceurl.Link in Go */
+/** @typedef {{URL: string, Via: string, Caveat?: string}} Link serviceurl.Link in Go */
 /** @typedef {{Clients?: Client[], URLs?: Link[], Notes?: string[], Snippets?: Snippet[]}} Report */
 
 /** @param {string | undefined} text */
@@ -61,9 +61,14 @@ function ways(clients, links) {
   const viaProxy = links.some(({ Via }) => Via === 'proxy' || Via === 'gateway');
   const others = viaProxy ? [] : clients.slice(0, -1); // a proxy serves them all
   const said = [usual.url, usual.text, ...remarksOf(host)];
+  const working = links.filter(({ Caveat }) => !Caveat);
   return [
-    links.map(({ URL }, n) => h('p', { class: n ? 'other' : 'url' }, n ? 'Also at ' : '',
+    working.map(({ URL }, n) => h('p', { class: n ? 'other' : 'url' }, n ? 'Also at ' : '',
       copyableURL(URL))),
+    !working.length && links.map(({ URL, Caveat }) => [
+      h('p', { class: 'url' }, copyable(URL, '')),
+      paragraph(Caveat),
+    ]),
     !links.length && paragraph(usual.text || usual.url),
     remarksOf(host).map(paragraph),
     others.map((client) => {

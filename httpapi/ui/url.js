@@ -5,10 +5,12 @@ import { copyButton } from './parts.js';
 
 // Users choose the names in a URL, so anything but a web address with a plain host name stays text.
 const linkable = /^https?:\/\/\w[\w.-]*(:\d+)?$/;
+// Browsers refuse these ports, which belong to other protocols.
+const refusedPort = /:(1719|172[03]|2049|3659|4045|4190|506[01]|6000|6566|666[5-9]|6679|6697|10080)$/;
 
 /** @param {string} url */
 export function urlLink(url) {
-  return linkable.test(url)
+  return linkable.test(url) && !refusedPort.test(url)
     ? h('a', { href: url, class: 'external', target: '_blank', rel: 'noopener noreferrer' }, url)
     : url;
 }
@@ -23,5 +25,5 @@ export function copyableURL(url) {
  * @returns {Map<string, string>}
  */
 export function bestURLs() {
-  return new Map(Object.entries(read('/v1/agent/urls', {}, 10, 2).value || {}));
+  return new Map(Object.entries(read('/v1/agent/urls', { 'no-caveats': '' }, 10, 2).value || {}));
 }

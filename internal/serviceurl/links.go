@@ -28,6 +28,8 @@ type Link struct {
 	Port  int      `json:",omitempty"`
 	A     []string `json:",omitempty"` // the addresses of Host, as far as the token may read them
 	MoreA int      `json:",omitempty"` // how many are not listed
+
+	Caveat string `json:",omitempty"` // why a request may fail; such a URL is not offered as a link
 }
 
 // IsWildcard reports whether a name stands for many, and so cannot be resolved itself.
@@ -75,7 +77,9 @@ func (s *service) direct(via string) []Link {
 	if c.URL == "" || !ordinaryName.MatchString(strings.TrimPrefix(s.Name, "*.")) {
 		return nil
 	}
-	return []Link{{URL: c.URL, Via: via, Host: s.Name, Port: c.Port, A: c.A, MoreA: c.MoreA}}
+	l := Link{URL: c.URL, Via: via, Host: s.Name, Port: c.Port, A: c.A, MoreA: c.MoreA}
+	l.Caveat = s.caveat(l)
+	return []Link{l}
 }
 
 // named returns other instances under another name, for the same clients.

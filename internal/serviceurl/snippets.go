@@ -104,6 +104,7 @@ func (w snippetWriter) curl() Snippet {
 	default:
 		return Snippet{Program: "curl", Note: cmp.Or(w.advice.Why, "No instance has an address and a port to call.")}
 	}
+	note = strings.TrimSpace(note + " " + w.caveat(Link{URL: w.advice.URL, Via: ViaService, Host: w.Name}))
 	return Snippet{Program: "curl", Text: "curl " + args, Note: note + w.httpCaveat()}
 }
 

@@ -2,6 +2,7 @@ package diagapi
 
 import (
 	"context"
+	"slices"
 
 	"berth"
 	"berth/httpapi/internal/web"
@@ -34,7 +35,11 @@ func (h *Handlers) AgentURLs(c *web.Call) (any, error) {
 		}
 		in := serviceurl.Input{Name: h.inDomain(service + ".service."), Node: h.cfg.NodeName, Way: h.wayFromHere, Proxies: proxies}
 		in.Situation, in.Partial = visibleSituation(c, h.situation(noWait, service, entries))
-		if links := serviceurl.URLs(in); len(links) > 0 {
+		links := serviceurl.URLs(in)
+		if c.Form.Has("no-caveats") {
+			links = slices.DeleteFunc(links, func(l serviceurl.Link) bool { return l.Caveat != "" })
+		}
+		if len(links) > 0 {
 			urls[service] = links[0].URL
 		}
 	}

@@ -49,6 +49,22 @@ func (v *verdict) addLinks(ctx context.Context, r *serviceurl.Report, probes [][
 	}
 }
 
+// dropDoubtful removes the URLs that have a caveat. The last URL stays, and its caveat is returned.
+func (v *verdict) dropDoubtful(links []serviceurl.Link) (caveats []string) {
+	for _, l := range slices.Backward(links) {
+		if l.Caveat == "" {
+			continue
+		}
+		v.urls = slices.DeleteFunc(v.urls, func(url string) bool { return url == l.URL })
+		if v.URL == l.URL && len(v.urls) > 0 {
+			v.URL = v.urls[0]
+		} else if v.URL == l.URL {
+			caveats = append(caveats, l.Caveat)
+		}
+	}
+	return caveats
+}
+
 // useHostName makes the verdict one on a name in SERVICE_HOSTS of a service on port 443. There the name selects the
 // certificate, and at a proxy the application, so the service's other URLs are no substitute.
 func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local bool) {

@@ -63,6 +63,9 @@ func (m *nameMatch) explainService(service string) explainedService {
 			shown.Clients[i].Who = strings.Replace(c.Who, "this host", "the agent's host", 1)
 		}
 	}
+	if e.Width() > 0 {
+		shown.Notes = slices.Concat(r.Notes, v.dropDoubtful(r.URLs))
+	}
 	if e.Brief() {
 		printBrief(e, &shown, probes, v)
 	} else {
