@@ -90,6 +90,18 @@ type ContainerReport struct {
 	PassedOver     []string `json:",omitempty"` // names of the variables that consul.strict_env leaves to its program
 	HealthInterval Duration `json:",omitempty"` // of its HEALTHCHECK
 	Advice
+
+	Naming *Naming `json:",omitempty"` // for a container that is left out because it has no name
+}
+
+// Naming says which labels would register a container.
+type Naming struct {
+	Name    string   // of the service; with several ports, each gets its number appended
+	Project string   `json:",omitempty"` // of Compose
+	Labels  []string `json:",omitempty"` // KEY=VALUE; none if labels are not enough
+	Note    string   `json:",omitempty"` // what they cannot do
+
+	Qualified *Naming `json:"-"` // the same with Project before the name, for when others use Name
 }
 
 // Advice tells people what a reason code means and what to do. It is empty without a reason.

@@ -25,14 +25,19 @@ func (r *Registrator) Explain(container string) []berth.ContainerReport {
 	out := []berth.ContainerReport{}
 	want := strings.TrimPrefix(container, "/")
 	exact := false
+	var known []*labels.Container
 	for _, rec := range r.state.records {
 		exact = exact || rec.name == want
+		if rec.last != nil {
+			known = append(known, &rec.last.Container)
+		}
 	}
+	shared := labels.SharedComposeNames(known)
 	for id, rec := range r.state.records {
 		switch {
 		case want == "" && r.excludes(rec):
 		case want == "", rec.name == want, !exact && (strings.HasPrefix(id, want) || strings.HasPrefix(rec.name, want)):
-			rep := r.report(rec)
+			rep := r.report(rec, shared)
 			if rec.last != nil && rep.Reason != labels.ReasonNotRunning && rep.Reason != ReasonConstraint {
 				rep.Hints = append(rep.Hints, exposureHints(&rec.last.Networking, node, public)...)
 			}
@@ -49,7 +54,7 @@ func (r *Registrator) excludes(rec *record) bool {
 	return rec.last != nil && !r.labels.Admits(&rec.last.Container)
 }
 
-func (r *Registrator) report(rec *record) berth.ContainerReport {
+func (r *Registrator) report(rec *record, sharedNames map[string]bool) berth.ContainerReport {
 	rep := berth.ContainerReport{Container: rec.id, Name: rec.name, State: "unknown", Ports: []berth.PortReport{}}
 	if c := rec.last; c != nil {
 		rep.Image, rep.State, rep.Health = c.Image, c.state.text(), c.state.health
@@ -67,6 +72,9 @@ func (r *Registrator) report(rec *record) berth.ContainerReport {
 		rep.Dropped, rep.Hints = append(rep.Dropped, s.Dropped...), append(rep.Hints, s.Hints...)
 		rep.Named, rep.Misspelt, rep.Unusable = s.Named, s.Misspelt, s.Unusable
 		rep.Exported, rep.PassedOver = s.Exported, s.PassedOver
+		if rep.Naming = s.Naming; s.Naming != nil && sharedNames[s.Naming.Name] {
+			rep.Naming = cmp.Or(s.Naming.Qualified, s.Naming)
+		}
 		r.portReports(rec, s.Ports, &rep)
 	}
 	if r.excludes(rec) && rep.Reason != ReasonConstraint { // other reasons, such as a stop, are for its own agent

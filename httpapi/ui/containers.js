@@ -7,6 +7,7 @@ import { copyable, count, head, names, section, to } from './parts.js';
 import { problemList, screenOf } from './problemlist.js';
 import { problems } from './problems.js';
 import { cell, table } from './table.js';
+import { unlabelledSection } from './unlabelled.js';
 
 // Each request for the containers goes on to every host, so a larger fleet is asked less often.
 const hostsPerSecond = 10;
@@ -14,11 +15,12 @@ const hostsPerSecond = 10;
 // waiting has the containers that are not registered, the others that need somebody, how many are kept out on purpose, and hosts whose
 // containers nobody knows.
 export function waiting() {
-  const out = { list: [], troubled: [], byHost: new Map(), onPurpose: 0, silent: [], blind: [], error: null, partial: false };
+  const out = { list: [], unlabelled: [], troubled: [], byHost: new Map(), onPurpose: 0, silent: [], blind: [], error: null, partial: false, pending: false };
   const spacing = fleet.hosts.length / hostsPerSecond;
   for (const dc of fleet.datacenters) {
     const answer = read('/v1/catalog/explain', { dc, registered: 'false' }, Math.max(15, spacing), spacing);
     out.error ||= answer.error;
+    out.pending ||= !answer.value;
     out.partial ||= answer.partial;
     for (const host of answer.value || []) {
       if (host.Error) out.silent.push(called({ host: host.Node, dc }));
@@ -26,12 +28,17 @@ export function waiting() {
       for (const c of host.Containers) add(out, c, { host: host.Node, dc });
     }
   }
-  out.sure = !out.error && !out.partial && !out.silent.length && !out.blind.length;
+  out.sure = !out.pending && !out.error && !out.partial && !out.silent.length && !out.blind.length;
   return out;
 }
 
 function add(out, c, at) {
-  if (c.OnPurpose) {
+  const unlabelled = c.Reason === 'explicit-no-name';
+  if (unlabelled && c.OnPurpose && !c.Named) { // an older agent sends no Naming
+    out.unlabelled.push({ name: c.Name, ...at, image: c.Image, naming: c.Naming || { Labels: [c.Try] } });
+    return;
+  }
+  if (c.OnPurpose && !unlabelled) {
     if (c.Reason !== 'not-running') out.onPurpose++; // it may have crashed
     return;
   }
@@ -63,15 +70,19 @@ export function reasons(list) {
 }
 
 export function containers() {
-  const { list, troubled, blind, onPurpose, silent, error, partial, sure } = waiting(), registered = fleet.instances.filter((i) => i.by === 'label');
-  const said = [`${count(registered.length, 'instance comes', 'instances come')} from containers.`, onPurpose && `${count(onPurpose, 'container is', 'containers are')} kept out on purpose, by SERVICE_IGNORE or a setting.`,
+  const { list, unlabelled, troubled, blind, onPurpose, silent, error, partial, sure } = waiting(), registered = fleet.instances.filter((i) => i.by === 'label');
+  const said = [`${count(registered.length, 'instance comes', 'instances come')} from containers.`, onPurpose && `${count(onPurpose, 'other container is', 'other containers are')} kept out on purpose, by SERVICE_IGNORE or a setting.`,
     silent.length && `${names(silent)} did not answer.`, error && `Not known: ${error.message}.`, partial && 'Your token may not see those of every host: it lacks agent:read.'].filter(Boolean).join(' ');
   const explained = (p) => [...list, ...troubled].some((u) => u.dc === p.Datacenter && u.host === p.Node && u.name === p.Container);
+  const missing = list.length + unlabelled.length;
+  const complete = sure && !onPurpose && !troubled.length && registered.length > 0;
+  const otherwise = complete ? 'Every running container is registered' : 'Containers';
   return { title: 'Containers', body: [
-    head(list.length ? `${count(list.length, 'container')} not registered` : sure ? 'Every container is registered' : 'Containers', said),
+    head(missing ? `${count(missing, 'container')} not registered` : otherwise, said),
     problemList(problems().filter((p) => screenOf(p) === 'containers' && !explained(p))),
     blind.map((b) => h('div', { class: 'reason', key: where(b) }, h('h2', {}, called(b)), h('div', {}, b.text))),
     reasons([...list, ...troubled]),
+    unlabelledSection(unlabelled),
     registered.length > 0 && section('Registered', table(['Container', 'Host', '-Service', '-Address', '-Image', '>'], registered, (i) => h('tr', { key: i.key }, cell('', i.container), cell('', to.host(i)),
       cell('-', to.service(i.service)), cell('-', copyable(i.address)), cell('-', h('small', {}, i.image)), cell('>', h('button', { class: 'act', onclick: () => explain(i) }, 'Explain'))))),
   ] };

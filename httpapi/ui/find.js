@@ -17,6 +17,8 @@ function everything(pages) {
     ...services.filter((s) => !s.instances[0].proxied).map((s) => ({
       kind: 'name', text: `${s.name}.service.${fleet.domain}`, more: 'DNS', path: 'services/' + encode(s.name),
     })),
+    ...waiting().unlabelled.map((u) => (
+      { kind: 'container', text: u.name, more: `without a name, on ${called(u)}`, path: 'containers', status: 'none' })),
     ...waiting().list.map((u) => ({ kind: 'container', text: u.name, more: u.title, path: 'containers', status: 'none' })),
     ...fleet.instances.map((i) => ({ kind: 'address', text: i.address, more: `${i.service} on ${called(i)}`, path: 'services/' + encode(i.service), status: i.status })),
     ...fleet.instances.filter((i) => i.container).map((i) => ({ kind: 'container', text: i.container, more: `${i.service} on ${called(i)}`, path: 'services/' + encode(i.service), status: i.status })),

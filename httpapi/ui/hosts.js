@@ -11,6 +11,7 @@ import { problems } from './problems.js';
 import { button } from './rights.js';
 import { instanceTable } from './instances.js';
 import { cell, table } from './table.js';
+import { unlabelledSection } from './unlabelled.js';
 import { distances, leaders } from './cluster.js';
 
 const role = (x) => !x.server ? x.agent ? 'client' : 'without an agent' : leaders().has(where(x)) ? 'server, leads' : 'server';
@@ -56,6 +57,7 @@ export function host(name) {
       button('Forget it...', 'operator write', () => forget(x), 'go'))),
     blind && !wrong.some((p) => p.Kind === 'docker-unreachable') && section('Containers are not known', h('p', {}, blind.text)),
     mine.length > 0 && section('Not registered', reasons(mine)),
+    unlabelledSection(waiting().unlabelled.filter((u) => where(u) === name)),
     h('section', { 'data-steady': 'instances' }, h('div', { class: 'title' }, h('h2', {}, 'Instances')), instanceTable(on, 'host')),
   ] };
 }

@@ -72,7 +72,7 @@ func (cb *checkBuilder) meansContainer(host string) bool {
 	if ip := ParseAddr(host); ip.IsValid() {
 		return ip.IsLoopback() || ip.IsUnspecified()
 	}
-	compose, _ := cb.b.composeService()
+	compose, _ := cb.b.c.composeService()
 	names := []string{"", "localhost", cb.b.c.Name, cb.b.c.Hostname, compose, cb.in.Definition.Name}
 	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, host) })
 }

@@ -72,7 +72,7 @@ func (b *builder) containerNames() (names []string) {
 	if name := dnsPath(b.c.Name); name != "" {
 		names = append(names, name+".container")
 	}
-	service, project := b.composeService()
+	service, project := b.c.composeService()
 	if service, project := dnsPath(service), dnsPath(project); service != "" && project != "" && !b.ownNamesOnly {
 		names = append(names, service+"."+project+".project")
 	}
@@ -118,11 +118,11 @@ func (b *builder) addInnerPort(def *berth.ServiceDefinition, p Port) {
 }
 
 // composeService returns the labels that Compose sets.
-func (b *builder) composeService() (service, project string) {
-	if s := b.c.Labels[labelComposeService]; s != "" {
-		return s, b.c.Labels[labelComposeProject]
+func (c *Container) composeService() (service, project string) {
+	if s := c.Labels[labelComposeService]; s != "" {
+		return s, c.Labels[labelComposeProject]
 	}
-	return b.c.Labels[labelPodmanService], b.c.Labels[labelPodmanProject]
+	return c.Labels[labelPodmanService], c.Labels[labelPodmanProject]
 }
 
 // hostForbidden says why no container gets a complete DNS name, or "".

@@ -124,7 +124,7 @@ func (b *builder) suffix(p Port, group bool) string {
 
 // defaultName is the name of a container without the key NAME.
 func (b *builder) defaultName() (name, from string) {
-	compose, _ := b.composeService()
+	compose, _ := b.c.composeService()
 	if b.keys.compat && b.opts.DefaultName == "image" {
 		return legacyImageName(b.c.Image), "image"
 	}

@@ -63,6 +63,8 @@ type Result struct {
 	Named          []string // the service names that settings ask for, whether or not they are registered
 	Exported       []string // names of the variables that have become metadata
 	PassedOver     []string // names of the variables that Options.StrictEnv leaves to the container's program
+
+	Naming *berth.Naming // set if the container is left out because it has no name
 }
 
 // Instance is one service instance, without the checks that follow from the container's state.
@@ -122,6 +124,9 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 	out, keys := b.out, b.keys
 	out.Misspelt, out.Unusable = keys.misspelt, keys.ineffective
 	out.Exported, out.PassedOver = variableNames(keys.exported), variableNames(keys.passedOver)
+	if out.Reason == reasonExplicit && len(out.Named)+len(out.Misspelt) == 0 {
+		out.Naming = b.naming(func(changed *Container) Result { return read(changed, nil).out })
+	}
 	return out
 }
 

@@ -141,6 +141,11 @@ func Advise(r *berth.ContainerReport) {
 		}
 	}
 	r.Advice = cmp.Or(main, advice(r.Reason, name, ""))
+	if r.Reason != reasonExplicit {
+		r.Naming = nil
+	} else if r.Naming != nil && r.Naming.Project != "" { // all replicas get the same label
+		r.Try = advice(r.Reason, r.Naming.Name, "").Try
+	}
 	lacksName := len(r.Named) == 0 || r.Reason == reasonExplicit
 	if len(r.Misspelt) > 0 && lacksName && slices.Contains(afterMisspelling, r.Reason) {
 		r.Advice = berth.Advice{Title: "A label is misspelt", Remedy: "Correct the label, and create the container again."}

@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/daemon/internal/hostclaims"
 	"berth/internal/choice"
+	"berth/internal/text/servicename"
 	"berth/registrator/labels"
 )
 
@@ -61,9 +62,28 @@ func (x Explainer) Explain(container string) []berth.ContainerReport {
 				p.Names = x.fullNames(p.Names)
 			}
 		}
+		r.Naming = x.freeName(r.Naming)
 		labels.Advise(r)
 	}
 	return reports
+}
+
+// freeName keeps a suggested name from making a container an instance of another service unawares.
+func (x Explainer) freeName(n *berth.Naming) *berth.Naming {
+	if n == nil || len(n.Labels) == 0 {
+		return n
+	}
+	_, service, _ := strings.Cut(n.Labels[0], "=")
+	if !x.Known(service) {
+		return n
+	}
+	sameProject := slices.Contains(x.Named(n.Name+"."+servicename.Label(n.Project)+".project"), service)
+	if n.Qualified != nil && !sameProject {
+		return x.freeName(n.Qualified)
+	}
+	noted := *n
+	noted.Note = strings.TrimSpace("The service " + service + " exists, and this adds an instance to it. " + n.Note)
+	return &noted
 }
 
 // lostNames says which DNS names of a port lead to another service, because its containers had the name first, which to a

@@ -70,7 +70,11 @@ func explainAll(e *cli.Env, found []located) {
 			if reasons[key] == nil {
 				reasons[key] = &reasonNotes{reason: r.Reason, Advice: r.Advice}
 			}
-			reasons[key].add(r.Detail, r.place())
+			detail := r.Detail
+			if r.Naming != nil && e.Width() > 0 {
+				detail = r.namingLine()
+			}
+			reasons[key].add(detail, r.place())
 			continue
 		}
 		if r.Detail != "" {
@@ -140,7 +144,11 @@ func explainOne(e *cli.Env, r located) {
 	field(e, "Image", r.Image)
 	field(e, "State", containerState(r.ContainerReport))
 	field(e, "Network", r.Network)
-	unregistered(e, r.Reason, r.Detail, r.Advice)
+	if r.Reason == reasonUnnamed && e.Width() > 0 {
+		r.Ports = explainUnnamed(e, r)
+	} else {
+		unregistered(e, r.Reason, r.Detail, r.Advice)
+	}
 	for _, p := range r.Ports {
 		e.Printf("")
 		field(e, "Port", p.Port)
@@ -160,7 +168,10 @@ func explainOne(e *cli.Env, r located) {
 			field(e, "Taken", k+" from "+p.From[k])
 		}
 		advice := p.Advice
-		if p.Reason == r.Reason {
+		if p.Reason == reasonUnnamed && e.Width() > 0 {
+			number, _, _ := strings.Cut(p.Port, "/")
+			advice, p.Detail = berth.Advice{Title: "It has no label SERVICE_" + number + "_NAME"}, ""
+		} else if p.Reason == r.Reason {
 			advice = berth.Advice{Title: p.Title} // the container has the rest
 		}
 		unregistered(e, p.Reason, p.Detail, advice)
