@@ -6,6 +6,7 @@ import { clock, count, icon, link, placeOf } from './parts.js';
 import { says } from './health.js';
 import { plan, berths } from './plan.js';
 import { shipColours, ship, shortened } from './ship.js';
+import { shortNames } from './shortnames.js';
 
 const tip = document.getElementById('tip');
 let current = null; // the harbour on the screen
@@ -34,7 +35,14 @@ function mount(box) {
     if (!width) return;
     colours = shipColours(colour);
     const tall = width < 900 ? 640 : Math.max(fleet.hosts.length > 24 ? 570 : 400, innerHeight - 460);
-    Object.assign(map, berths(plan(width, tall, box.state.waiting), width));
+    const font = getComputedStyle(box).fontFamily;
+    const names = shortNames([...fleet.services.keys()]);
+    layers[1].font = `12.5px ${font}`;
+    const longest = Math.max(0, ...[...names.values()].map((name) => layers[1].measureText(name).width));
+    Object.assign(map, berths(plan(width, tall, box.state.waiting, Math.ceil(longest) + 32), width));
+    for (const p of map.places) p.name = names.get(p.instance.service);
+    const hostNames = shortNames(fleet.hosts.map((host) => host.name));
+    for (const p of map.piers) p.name = hostNames.get(p.host.name);
     const scale = devicePixelRatio || 1;
     for (const canvas of [ground, ships, lights]) {
       canvas.width = width * scale;
@@ -43,7 +51,6 @@ function mount(box) {
     }
     box.firstChild.style.height = map.height + 'px';
     for (const pen of layers) pen.setTransform(scale, 0, 0, scale, 0, 0);
-    const font = getComputedStyle(box).fontFamily;
     drawGround(layers[0], map, colours, font);
     for (const p of map.places) ship(layers[1], p, map.size, colours, p.instance, font);
     box.dataset.instances = map.places.length;
@@ -160,7 +167,7 @@ function drawPier(pen, p, size, c, font) {
   pen.textAlign = 'center'; pen.fillStyle = host.alive ? c.muted : c.out; pen.font = `${host.alive ? 400 : 600} 12px ${font}`;
   if (size.columns === 1) pen.textAlign = 'left'; // its ships lie to the right of the pier
   const room = size.columns === 1 ? (p.pitch + s) / 2 : p.pitch - 6;
-  pen.fillText(shortened(pen, host.name, room), size.columns === 1 ? p.x - 4 : p.x, p.y - 10, room);
+  pen.fillText(shortened(pen, p.name, room), size.columns === 1 ? p.x - 4 : p.x, p.y - 10, room);
   pen.strokeStyle = c.muted; pen.lineWidth = 1.3; pen.setLineDash([2, 1.8]);
   for (let i = 0; i < Math.min(waiting, 3); i++) {
     pen.beginPath(); pen.arc(p.x + i * 12 - (Math.min(waiting, 3) - 1) * 6, p.y + length + 7, 4, 0, 7); pen.stroke();

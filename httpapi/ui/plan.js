@@ -5,16 +5,30 @@ import { count } from './parts.js';
 
 const squares = [18, 16, 14, 12, 10, 8, 7, 6, 5, 4, 3].flatMap((s) => [1, 2, 3].slice(0, s > 5 ? 2 : 3)
   .map((k) => ({ w: s, h: s, gap: s > 11 ? 4 : s > 6 ? 2 : 1, label: s > 7, columns: 2 * k }))); // ships side by side at a pier, half of them at each side
-const named = (hosts, width) => [4, 2, 1].filter((columns) => (columns * 140 + 20) * hosts < width).map((columns) => ({ w: 134, h: 25, gap: 6, label: true, columns }));
+
+/**
+ * Returns the sizes of ships with names, which share the width. Those that cut no name come first.
+ * @param {number} hosts
+ * @param {number} width
+ * @param {number} needed by the ship with the longest name
+ */
+function named(hosts, width, needed) {
+  const perHost = (width - 48 * fleet.datacenters.length) / hosts - 26;
+  const sizes = [4, 2, 1].map((columns) => {
+    const w = Math.min(Math.floor(perHost / columns) - 6, Math.max(needed, 240));
+    return { w, h: 25, gap: 6, label: true, columns };
+  }).filter(({ w }) => w >= 116);
+  return [...sizes.filter(({ w }) => w >= needed), ...sizes.filter(({ w }) => w < needed).reverse()];
+}
 
 // On a narrow screen, piers with names go into several rows, two side by side on a phone.
 const namedInRows = (width) => width < 900 ? [{ w: 116, h: 25, gap: 6, label: true, columns: 1 }] : [];
 
 // plan divides the hosts into rows of basins, one for each datacenter, or several if the hosts of one do not fit a row.
-export function plan(width, height, waiting) {
+export function plan(width, height, waiting, needed) {
   const hosts = fleet.hosts.map((host) => ({ host, waiting: waiting.get(where(host)) || 0 }));
   let best;
-  for (const size of [...named(hosts.length, width), ...namedInRows(width), ...squares]) {
+  for (const size of [...named(hosts.length, width, needed), ...namedInRows(width), ...squares]) {
     best = fill(size, hosts, width);
     if (best.height <= height * (size.w > 100 ? 1.4 : 1)) break;
   }

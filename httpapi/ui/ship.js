@@ -28,7 +28,7 @@ export function ship(pen, p, size, c, i, font) {
   const s = size.w, { x, y } = p;
   if (s > 100) { // room for a name
     pen.fillStyle = c.ship; pen.beginPath(); pen.roundRect(x, y, size.w, size.h, 5); pen.fill();
-    pen.fillStyle = c.text; pen.textAlign = 'left'; pen.font = `12.5px ${font}`; pen.fillText(shortened(pen, i.service, size.w - 32), x + 25, y + 17, size.w - 32);
+    pen.fillStyle = c.text; pen.textAlign = 'left'; pen.font = `12.5px ${font}`; pen.fillText(shortened(pen, p.name, size.w - 32), x + 25, y + 17, size.w - 32);
     ship(pen, { x: x + 8, y: y + 7.5 }, { w: 10, h: 10 }, c, i, font);
     return;
   }
