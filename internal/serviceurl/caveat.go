@@ -20,7 +20,7 @@ func (s *service) caveat(l Link) string {
 	case l.Via == ViaService && l.secure():
 		return "The certificate check fails unless your own authority has issued one for " + l.Host +
 			". SERVICE_HOSTS gives the service the name that its certificate has."
-	case !slices.ContainsFunc(s.all, s.speaksScheme):
+	case !slices.ContainsFunc(s.candidates, s.speaksScheme):
 		return "The port may not speak " + strings.ToUpper(s.scheme) + ". The tag http or https says what it speaks."
 	}
 	return ""
@@ -39,6 +39,7 @@ func (s *service) speaksScheme(e *berth.HealthEntry) bool {
 	if declared := in.Meta["protocol"]; declared != "" {
 		return strings.EqualFold(declared, s.scheme)
 	}
+	otherPort := false
 	for _, c := range e.Checks {
 		m := checkedURL.FindStringSubmatch(c.Output)
 		if m == nil || c.ServiceID == "" {
@@ -46,11 +47,13 @@ func (s *service) speaksScheme(e *berth.HealthEntry) bool {
 		}
 		port, _ := strconv.Atoi(cmp.Or(m[3], map[string]string{"http": "80", "https": "443"}[m[1]]))
 		// The catalog lacks the container's own port if that is published under another number.
-		unknown := in.Meta[berth.MetaContainer] != "" && len(networks(in)) == 0 && strings.Trim(m[2], "[]") != in.Address
+		atHost := slices.Contains([]string{in.Address, "127.0.0.1"}, strings.Trim(m[2], "[]"))
+		unknown := in.Meta[berth.MetaContainer] != "" && len(networks(in)) == 0 && !atHost
 		if port == in.Port || port == listenPort(in) || unknown {
 			return m[1] == s.scheme
 		}
+		otherPort = true
 	}
 	grpc := slices.ContainsFunc(e.Checks, func(c *berth.Check) bool { return c.Type == berth.CheckGRPC })
-	return usualSchemes[listenPort(in)] == s.scheme && !grpc
+	return !grpc && (!otherPort || usualSchemes[listenPort(in)] == s.scheme)
 }
