@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -131,7 +132,8 @@ func (s *service) wrongMeta(key choice.Key) []Problem {
 		if value == "" {
 			value = "not set"
 		}
-		groups = append(groups, fmt.Sprintf("%s for %s on %s", value, excerpt(example.ID), example.node))
+		name := cmp.Or(example.Meta[berth.MetaContainerName], example.ID)
+		groups = append(groups, fmt.Sprintf("%s for %s on %s", value, excerpt(name), example.node))
 	}
 	p := Problem{Service: s.Name, Nodes: nodesOf(s.instances), Why: key.Name + " is " + Names(groups)}
 	return []Problem{kindDNSMetaDiffers.New(p, s.Name, key.Name)}
