@@ -33,12 +33,11 @@ export function waiting() {
 }
 
 function add(out, c, at) {
-  const unlabelled = c.Reason === 'explicit-no-name';
-  if (unlabelled && c.OnPurpose && !c.Named) { // an older agent sends no Naming
+  if (c.OnPurpose && c.Reason === 'explicit-no-name') { // an older agent sends no Naming
     out.unlabelled.push({ name: c.Name, ...at, image: c.Image, naming: c.Naming || { Labels: [c.Try] } });
     return;
   }
-  if (c.OnPurpose && !unlabelled) {
+  if (c.OnPurpose) {
     if (c.Reason !== 'not-running') out.onPurpose++; // it may have crashed
     return;
   }

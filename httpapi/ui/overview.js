@@ -86,7 +86,7 @@ function harbourSection(filter) {
   const picture = fleet.instances.length
     ? harbour({ chosen, waiting: waiting().byHost, showAll: () => filter && search('') })
     : nothing('No instance is registered yet. Start a container with a published port and the ' +
-      'label SERVICE_NAME, and it appears here.');
+      'label SERVICE_NAME, and it appears here. ', link('containers', 'See all containers', 'go'));
   // The key keeps the field and the picture while problems come and go above them.
   return h('section', { key: 'harbour' },
     h('div', { class: 'title' },

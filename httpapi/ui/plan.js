@@ -22,13 +22,16 @@ function named(hosts, width, needed) {
 }
 
 // On a narrow screen, piers with names go into several rows, two side by side on a phone.
-const namedInRows = (width) => width < 900 ? [{ w: 116, h: 25, gap: 6, label: true, columns: 1 }] : [];
+function namedInRows(width, needed) {
+  const whole = [2, 1].flatMap((hosts) => named(hosts, width, needed)).filter(({ w }) => w >= needed);
+  return width < 900 ? [...whole, { w: 116, h: 25, gap: 6, label: true, columns: 1 }] : [];
+}
 
 // plan divides the hosts into rows of basins, one for each datacenter, or several if the hosts of one do not fit a row.
 export function plan(width, height, waiting, needed) {
   const hosts = fleet.hosts.map((host) => ({ host, waiting: waiting.get(where(host)) || 0 }));
   let best;
-  for (const size of [...named(hosts.length, width, needed), ...namedInRows(width), ...squares]) {
+  for (const size of [...named(hosts.length, width, needed), ...namedInRows(width, needed), ...squares]) {
     best = fill(size, hosts, width);
     if (best.height <= height * (size.w > 100 ? 1.4 : 1)) break;
   }

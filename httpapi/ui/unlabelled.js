@@ -28,9 +28,11 @@ function row(container) {
 /** @param {Unlabelled[]} list */
 export function unlabelledSection(list) {
   const shown = new Set(list.map(where)).size > 1 ? list.slice(0, most) : list;
-  return list.length > 0 && section('Without a name',
-    h('p', { class: 'how' }, 'To register a container, add its labels and create it again. Each goes after ',
-      h('code', {}, 'docker run -l'), ', or into the list ', h('code', {}, 'labels:'), ' of a Compose file.'),
+  return list.length > 0 && section('Without a service name',
+    h('p', { class: 'how' },
+      'To register a container, add its labels and create it again. Each goes after ',
+      h('code', {}, 'docker run -l'), ', or into the list ',
+      h('code', {}, 'labels:'), ' of a Compose file.'),
     shown.map(row),
     shown.length < list.length && h('p', {}, `${list.length - most} more are on their hosts' pages.`));
 }

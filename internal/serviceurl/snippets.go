@@ -104,7 +104,9 @@ func (w snippetWriter) curl() Snippet {
 	default:
 		return Snippet{Program: "curl", Note: cmp.Or(w.advice.Why, "No instance has an address and a port to call.")}
 	}
-	note = strings.TrimSpace(note + " " + w.caveat(Link{URL: w.advice.URL, Via: ViaService, Host: w.Name}))
+	if len(w.links) > 1 { // the caveat of an only URL stands beside that
+		note = strings.TrimSpace(note + " " + w.caveat(Link{URL: w.advice.URL, Via: ViaService, Host: w.Name}))
+	}
 	return Snippet{Program: "curl", Text: "curl " + args, Note: note + w.httpCaveat()}
 }
 

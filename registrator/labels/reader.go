@@ -124,7 +124,7 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 	out, keys := b.out, b.keys
 	out.Misspelt, out.Unusable = keys.misspelt, keys.ineffective
 	out.Exported, out.PassedOver = variableNames(keys.exported), variableNames(keys.passedOver)
-	if out.Reason == reasonExplicit && len(out.Named)+len(out.Misspelt) == 0 {
+	if out.Reason == reasonExplicit && len(out.Misspelt) == 0 {
 		out.Naming = b.naming(func(changed *Container) Result { return read(changed, nil).out })
 	}
 	return out

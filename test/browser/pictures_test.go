@@ -3,6 +3,8 @@ package browser
 import (
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/dockertest"
@@ -19,7 +21,7 @@ func TestPictures(t *testing.T) {
 	}
 	engine := dockertest.Shared(t)
 	own := func(host string) string { return `-config=registrator: {constraint: "label(host)=` + host + `"}` }
-	hosts := []*agent{startServer(t, "app-1", engine.Host(), own("app-1"))}
+	hosts := []*agent{startServer(t, "app-1", engine.Host(), own("app-1"), newInstall(t))}
 	join := fmt.Sprint("-retry-join=127.0.0.1:", hosts[0].lan)
 	for _, name := range []string{"app-2", "app-3"} {
 		hosts = append(hosts, startAgent(t, name, engine.Host(), "-server", join, own(name)))
@@ -60,4 +62,18 @@ func TestPictures(t *testing.T) {
 	p.says("shop is degraded")
 	p.says("http://shop.service.consul:8080")
 	p.picture("service")
+
+	for name, args := range map[string][]string{
+		"blog-ghost-1": inProject("blog", "ghost", "-p", "8080"),
+		"blog-db-1":    inProject("blog", "db", "--expose", "8080"),
+		"gitea":        {"-p", "22", "-p", "8080"},
+	} {
+		image := strings.TrimSuffix(name, "-1") + ":latest"
+		engine.Docker("tag", dockertest.Image, image)
+		engine.Docker(slices.Concat([]string{"run", "-d", "--name", name, "-l", "host=app-1"}, args, []string{image, "8080"})...)
+	}
+	p.size(1440, 620)
+	p.show("containers")
+	p.headline("3 containers not registered")
+	p.picture("containers")
 }

@@ -32,11 +32,15 @@ type hostTrace struct {
 	leadsTo []string // the Instances that are not drained, or the records that DNS gives instead
 }
 
-func newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
+func (m *nameMatch) newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
 	t := &hostTrace{Name: host, Matches: matches, Service: service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
 	for _, x := range entries {
+		place := inventory.Place(x)
+		if name := x.Service.Meta[berth.MetaContainerName]; name != "" && m.e.Width() > 0 {
+			place = plain.Line(name + " on " + x.Node.Name)
+		}
 		if !slices.ContainsFunc(x.Checks, choice.IsDrain) {
-			t.leadsTo = append(t.leadsTo, inventory.Place(x))
+			t.leadsTo = append(t.leadsTo, place)
 		}
 	}
 	return t
@@ -114,7 +118,7 @@ func (m *nameMatch) traceFailover(host string, names []string) {
 		for _, name := range names {
 			own := having(entries, func(s *berth.ServiceInstance) bool { return s.HasDNSName(name + ".") })
 			if len(own) > 0 && (name == host || serviceurl.IsWildcard(name)) {
-				m.trace = newHostTrace(host, name, f.Service, own)
+				m.trace = m.newHostTrace(host, name, f.Service, own)
 				m.addService(f.Service)
 				return
 			}
@@ -155,7 +159,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 			return
 		}
 	}
-	t := newHostTrace(host, name, oldest.service, entries)
+	t := m.newHostTrace(host, name, oldest.service, entries)
 	m.trace, m.complete = t, true
 	if serviceurl.IsProxied(entries) {
 		records, _, _ := resolveHost(m.e, host) // without them, the catalog's word stands

@@ -30,3 +30,14 @@ Dec 20 08:00  -        app-1       registered  10.0.0.1
     Ann
 `)
 }
+
+func TestHistory_WordsForPipesAndTerminals(t *testing.T) {
+	for want, x := range map[[2]string]berth.HistoryEntry{
+		{"its agent", "the host's agent no longer has this instance"}: {Kind: berth.KindDeregistered, Service: "web", Cause: berth.CauseAgent},
+		{"gossip", "the host's membership changed"}:                   {Kind: berth.KindDeregistered, Cause: berth.CauseGossip},
+		{"by Commands of root on h", "by root on h"}:                  {By: "1", ByName: "Commands of root on h", Cause: berth.CauseAPI},
+	} {
+		shown := reworded(x)
+		testutil.Equal(t, [2]string{historyWhy(&x), historyWhy(&shown)}, want)
+	}
+}
