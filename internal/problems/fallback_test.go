@@ -42,6 +42,7 @@ func TestEvaluate_Fallbacks(t *testing.T) {
 			`dns_backup is "ture\x1b" for one on a, and has no effect: want true`},
 		{[]change{meta(0, "dns_limit", "1"), meta(1, "dns_limit", "01")}, ""},
 		{[]change{meta(0, "dns_limit", "1"), meta(1, "dns_limit", "2")}, "dns_limit is 1 for one on a, 2 for one on b"},
+		{[]change{meta(0, "dns_prefer", "host"), meta(0, berth.MetaContainerName, "web_1")}, "host for web_1 on a"},
 		{[]change{meta(0, "dns_prefer", "host")}, "dns_prefer is not set for one on b, host for one on a"},
 		{[]change{meta(0, berth.MetaSource, "api"), meta(0, "DNS-Bakup", "true")}, "did you mean dns_backup?"},
 		{[]change{meta(0, berth.MetaSource, "api"), meta(0, "dns_prefix", "x")}, ""},
