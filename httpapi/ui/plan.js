@@ -23,7 +23,8 @@ function named(hosts, width, needed) {
 
 // On a narrow screen, piers with names go into several rows, two side by side on a phone.
 function namedInRows(width, needed) {
-  const whole = [2, 1].flatMap((hosts) => named(hosts, width, needed)).filter(({ w }) => w >= needed);
+  const sizes = [2, 1].flatMap((hosts) => named(hosts, width, needed));
+  const whole = sizes.filter(({ w }) => w * 1.1 >= needed); // a name may be squeezed a little
   return width < 900 ? [...whole, { w: 116, h: 25, gap: 6, label: true, columns: 1 }] : [];
 }
 

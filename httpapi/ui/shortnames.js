@@ -8,10 +8,13 @@
  */
 export function shortNames(list) {
   const names = new Set(list);
-  const dotted = [...names].filter((name) => /^[^.]+\..*[a-z]$/i.test(name));
-  const groups = [...Map.groupBy(dotted, (name) => name.slice(name.indexOf('.')))];
-  const [common, holders] = groups.sort((a, b) => b[1].length - a[1].length)[0] || ['', []];
-  const domain = holders.length > 1 ? common : '';
+  const counts = new Map();
+  for (const name of names) {
+    const [suffix] = name.match(/\..*[a-z]$/i) || []; // an IP address has none
+    counts.set(suffix, (counts.get(suffix) || 0) + 1);
+  }
+  const shared = [...counts].filter(([suffix, count]) => suffix && count > 1);
+  const [domain] = shared.sort((a, b) => b[1] - a[1])[0] || [];
   const shown = new Map();
   for (const name of names) {
     const short = domain && name.endsWith(domain) ? name.slice(0, -domain.length) : name;
