@@ -35,12 +35,8 @@ type hostTrace struct {
 func (m *nameMatch) newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
 	t := &hostTrace{Name: host, Matches: matches, Service: service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
 	for _, x := range entries {
-		place := inventory.Place(x)
-		if name := x.Service.Meta[berth.MetaContainerName]; name != "" && m.e.Width() > 0 {
-			place = plain.Line(name + " on " + x.Node.Name)
-		}
 		if !slices.ContainsFunc(x.Checks, choice.IsDrain) {
-			t.leadsTo = append(t.leadsTo, place)
+			t.leadsTo = append(t.leadsTo, inventory.Shown(m.e, x))
 		}
 	}
 	return t

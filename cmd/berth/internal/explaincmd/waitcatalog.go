@@ -233,7 +233,7 @@ func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate
 			continue
 		}
 		index[id] = len(list)
-		list = append(list, candidate{inventory.Place(x), faults, l.otherName(x.Service)})
+		list = append(list, candidate{inventory.Shown(l.e, x), faults, l.otherName(x.Service)})
 	}
 	return list, nil
 }
@@ -285,7 +285,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	} else if proof != proxied.Served {
 		l.notes = append(l.notes, "a route of "+service+" is not proven: "+proxied.WhyUnproven(x))
 	} else if a.Verdict != choice.Chosen { // it is as ready as it can be, so scripts go on
-		l.notes = append(l.notes, "DNS omits "+inventory.Place(x)+" from "+service+": "+a.Reason)
+		l.notes = append(l.notes, "DNS omits "+inventory.Shown(l.e, x)+" from "+service+": "+a.Reason)
 	}
 	r, known := l.answers[service]
 	if !known {
@@ -417,7 +417,7 @@ func (l *catalogLook) judgeContainer(c localContainer, r berth.ContainerReport) 
 		other := l.otherName(entries[i].Service)
 		named = named || other == nil
 		out.faults, out.inDNS = append(out.faults, faults...), append(out.inDNS, other...)
-		l.judged = append(l.judged, inventory.Place(entries[i]))
+		l.judged = append(l.judged, inventory.Shown(l.e, entries[i]))
 	}
 	if !registered {
 		out.faults = []string{notRegistered(r)}

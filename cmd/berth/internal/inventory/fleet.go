@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/cmd/berth/internal/cli"
 	"berth/internal/apitypes"
 	"berth/internal/text/plain"
 )
@@ -39,6 +40,14 @@ func (x *Instance) ShortID() string {
 func (x *Instance) HasName(name string) bool {
 	names := []string{x.Service, x.Node, x.ID, x.ShortID(), cmp.Or(x.ContainerName, x.ID), x.Version, x.Address}
 	return slices.ContainsFunc(append(names, x.Tags...), func(s string) bool { return strings.EqualFold(s, name) })
+}
+
+// Shown is Place, but a terminal gets the container's name where SERVICE_ID has replaced it.
+func Shown(e *cli.Env, x *berth.HealthEntry) string {
+	if name := x.Service.Meta[berth.MetaContainerName]; name != "" && e.Width() > 0 {
+		return plain.Line(name + " on " + x.Node.Name)
+	}
+	return Place(x)
 }
 
 // Place returns the ID and the host of an instance, for people.

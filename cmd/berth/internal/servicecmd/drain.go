@@ -147,7 +147,7 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 		return true
 	}
 	for _, x := range chosen { // a name such as db may be another application's
-		e.Printf("This would drain %s", inventory.Place(x))
+		e.Printf("This would drain %s", inventory.Shown(e, x))
 	}
 	return !e.WantsJSON() && canAsk(e) && e.Ask(e.Ctx, "Drain all the same?")
 }
@@ -169,10 +169,10 @@ func (c *drainCommand) drain(e *cli.Env, chosen []*berth.HealthEntry) (status in
 			until = "until " + untilText(time.Now().Add(c.lasts).UnixNano())
 		}
 		if err := c.maintain(e, x); err != nil {
-			status = e.Errorf("Error draining %s: %v", inventory.Place(x), err)
+			status = e.Errorf("Error draining %s: %v", inventory.Shown(e, x), err)
 			continue
 		}
-		e.Printf("Drained %s %s", inventory.Place(x), until)
+		e.Printf("Drained %s %s", inventory.Shown(e, x), until)
 	}
 	return status
 }
@@ -190,10 +190,10 @@ func (c *drainCommand) putBack(e *cli.Env, chosen []*berth.HealthEntry) (status 
 		}
 		drained++
 		if err := c.maintain(e, x); err != nil {
-			status = e.Errorf("Error putting back %s: %v", inventory.Place(x), err)
+			status = e.Errorf("Error putting back %s: %v", inventory.Shown(e, x), err)
 			continue
 		}
-		e.Printf("Put back %s", inventory.Place(x))
+		e.Printf("Put back %s", inventory.Shown(e, x))
 	}
 	if drained == 0 {
 		return e.Nothing("None of these instances is drained.")

@@ -66,7 +66,7 @@ func stillInUse(e *cli.Env, instances []*berth.HealthEntry) (pending, failed []s
 		for _, in := range undrained.Instances {
 			same := func(x *berth.HealthEntry) bool { return x.Node.Name == in.Node && x.Service.ID == in.ServiceID }
 			if i := slices.IndexFunc(instances, same); i >= 0 {
-				pending = append(pending, fmt.Sprintf("%s: still given out by %s", inventory.Place(instances[i]), problems.Names(in.Agents)))
+				pending = append(pending, fmt.Sprintf("%s: still given out by %s", inventory.Shown(e, instances[i]), problems.Names(in.Agents)))
 			}
 		}
 		if len(undrained.Silent) > 0 {
