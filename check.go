@@ -88,7 +88,7 @@ type CheckTarget struct {
 	DisableRedirects               bool                `key:"disable_redirects" doc:"do not follow redirects" json:",omitempty"`
 	TLSServerName                  string              `key:"tls_server_name" doc:"name expected in the certificate" json:",omitempty"`
 	TLSSkipVerify                  bool                `key:"tls_skip_verify" doc:"accept any certificate" json:",omitempty"`
-	TCP                            string              `key:"tcp" doc:"host:port to connect to, or a port at the service's address" json:",omitempty"`
+	TCP                            string              `key:"tcp" doc:"host:port to connect to, or true for the service's address and port" json:",omitempty"`
 	TCPUseTLS                      bool                `key:"tcp_use_tls" doc:"with TLS" json:",omitempty"`
 	UDP                            string              `key:"udp" doc:"host:port to send a datagram to" json:",omitempty"`
 	H2PING                         string              `key:"h2ping" doc:"host:port to ping by HTTP/2" json:",omitempty"`
@@ -108,6 +108,9 @@ type CheckTarget struct {
 	OutputMaxSize                  int                 `key:"output_max_size" doc:"bytes kept of the output" json:",omitempty"`
 	SessionName                    string              `json:",omitempty"`
 }
+
+// OwnPort, as the TCP of a service's check, stands for the address and port of that service.
+const OwnPort = "true"
 
 // IsZero tells whether no member is set.
 func (t CheckTarget) IsZero() bool { return reflect.ValueOf(t).IsZero() }

@@ -23,10 +23,10 @@ type ServiceDefinition struct {
 	Check             *CheckDefinition          `key:"check" doc:"one check of the instance" json:",omitempty"`
 	Checks            []*CheckDefinition        `key:"checks" doc:"checks of the instance" json:",omitempty"`
 
-	Ports []ServicePort `key:"ports" doc:"each has name, port and default; only the default is kept" json:",omitempty"`
+	Ports []ServicePort `key:"ports" remedy:"write port, and a service of its own for each further port" doc:"each has name, port and default; only the default is kept" json:",omitempty"`
 
 	// Hosts has an effect only in the daemon, which knows the allowed domains and the names' owners.
-	Hosts []string `key:"hosts" doc:"names in your own domains, as in SERVICE_HOSTS" json:",omitempty"`
+	Hosts []string `key:"hosts" list:"commas" doc:"names in your own domains, as in SERVICE_HOSTS" json:",omitempty"`
 }
 
 // ServicePort is a named port, as in Consul 1.22. The default one becomes the Port of the instance.

@@ -58,7 +58,7 @@ func TestAgent_ChecksFollowTheirService(t *testing.T) {
 	a := newAgent(t, cfg)
 	defer start(t, a)()
 	def := berth.ServiceDefinition{Name: "nas", Port: port, Hosts: []string{"nas.onion"}}
-	for _, target := range []berth.CheckTarget{{HTTP: "/"}, {TCP: fmt.Sprint(port)}, {TCP: fmt.Sprint("nas.onion:", port)}} {
+	for _, target := range []berth.CheckTarget{{HTTP: "/"}, {TCP: berth.OwnPort}, {TCP: fmt.Sprint("nas.onion:", port)}} {
 		target.Interval = berth.Duration(time.Second)
 		def.Checks = append(def.Checks, &berth.CheckDefinition{CheckTarget: target})
 	}

@@ -30,9 +30,13 @@ func TestServices_RegisterADevice(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-check-http health": "such as /health", "-check-http ftp://x/": "such as /health", "-check-tcp 22": "takes no value",
 		"-check-tcp -port 0": "add -port", "-hosts http://nas.lan": "not a host name",
+		"-check-tcp -address 127.0.0.1:80": "port separately", "-hosts nas.lan -address http://127.0.0.1": "port separately",
 	} {
 		a.run(register(flags)...).mustSay(t, 1, want)
 	}
+	a.want(register("-check-tcp -port 1")...)
+	a.want(register("")...)
+	a.want("wait", "nas") // the check has followed the port
 	a.want(register("-check-http /wrong -check-tcp")...)
 	a.awaitOutput("404 Not Found", "instances", "nas", "-format", "json")
 	a.want(register("-check-http /health -hosts nas.lan,files.lan")...)

@@ -19,7 +19,7 @@ func TestNotifyTest(t *testing.T) {
 		if strings.Contains(string(body), `"Kind":"test"`) && tests.Add(1) > 1 {
 			w.WriteHeader(http.StatusNotFound)
 		}
-		fmt.Fprint(w, "seen \x1b[2J at ", r.URL.Path)
+		_, _ = fmt.Fprint(w, "seen \x1b[2J at ", r.URL.Path)
 	}))
 	defer receiver.Close()
 	a := startLiveWith(t, "", "-dev", "-hcl", fmt.Sprintf(`notify { webhook = "%s/s3cret-of-the-hook" }`, receiver.URL))

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	"berth"
 	"berth/internal/dropin/consulservice"
@@ -155,6 +157,9 @@ func completeService(s *berth.ServiceDefinition) error {
 		return fmt.Errorf("weights: passing must be within 1 to 65535, warning within 0 to 65535")
 	}
 	for i, c := range s.Checks {
+		if c.TTL == 0 && (strings.HasPrefix(c.HTTP, "/") || c.TCP == berth.OwnPort) {
+			c.Interval = cmp.Or(c.Interval, berth.Duration(10*time.Second)) // as in labels
+		}
 		if err := completeCheck(c); err != nil {
 			return fmt.Errorf("checks[%d]: %w", i, err)
 		}

@@ -93,13 +93,16 @@ func (d *decoder) section(n *yaml.Node, p place, depth int) {
 			d.section(value, in, depth+1)
 			return
 		}
-		v := reflect.New(stored(o.typ)).Elem()
+		v, before := reflect.New(stored(o.typ)).Elem(), len(d.problems)
 		if o.alias != nil && o.alias.One {
 			one := reflect.New(v.Type().Elem()).Elem()
 			d.value(value, one, o, in.path, depth+1)
 			v = reflect.Append(v, one)
 		} else {
 			d.value(value, v, o, in.path, depth+1)
+		}
+		if remedy := o.tag.Get("remedy"); remedy != "" && len(d.problems) > before {
+			d.problems[before] += "; " + remedy
 		}
 		if d.hcl { // "check" blocks and "checks" fill the same list
 			v = over(p.values[o.key], v, true)

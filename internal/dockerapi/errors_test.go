@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -16,16 +17,18 @@ func TestReadable_HasNoEscapedSocket(t *testing.T) {
 	socket := t.TempDir() + "/d.sock"
 	listener, err := net.Listen("unix", socket)
 	testutil.NoError(t, err)
-	defer listener.Close()
-	go http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/info") {
 			panic(http.ErrAbortHandler)
 		}
 		w.WriteHeader(http.StatusInternalServerError)
 	}))
+	testutil.NoError(t, server.Listener.Close())
+	server.Listener = listener
+	server.Start()
+	defer server.Close()
 	engine, err := client.NewClientWithOpts(client.WithHost("unix://" + socket))
 	testutil.NoError(t, err)
-	defer engine.Close()
 	_, cut := engine.Info(t.Context())
 	_, failed := engine.ServerVersion(t.Context())
 	for want, err := range map[string]error{"EOF": cut, "/version": failed} {

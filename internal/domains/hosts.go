@@ -50,6 +50,14 @@ func Refusal(list []Domain, allowHosts []string, name string) string {
 	return why
 }
 
+// WrongAddress says that the address of a service has a port or is a URL, or returns "".
+func WrongAddress(address string) string {
+	if _, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil || !strings.ContainsAny(address, ":/ ") {
+		return ""
+	}
+	return fmt.Sprintf("DNS cannot return the address %.100q: give only an IP address or a host name, and the port separately", address)
+}
+
 // ParseHosts returns the Hosts of a definition in the form of IsHost, each once. It does not look at the domains.
 func ParseHosts(def *berth.ServiceDefinition) ([]string, error) {
 	var hosts []string
@@ -64,6 +72,8 @@ func ParseHosts(def *berth.ServiceDefinition) ([]string, error) {
 		switch {
 		case !IsHost(name):
 			why = notAHost + "; write an international one in its xn-- form"
+		case WrongAddress(address) != "":
+			why = WrongAddress(address)
 		case name == address, name[0] == '*' && strings.HasSuffix(address, name[1:]):
 			why = "it is also the service's address, and would lead to itself; make that an IP address"
 		case size > maxHostsBytes:

@@ -26,7 +26,7 @@ func SetPort(port *int, ports []berth.ServicePort) (warning string, err error) {
 	case len(ports) == 0:
 		return "", nil
 	case i < 0 || slices.ContainsFunc(ports[i+1:], isDefault):
-		return "", berth.Invalid("mark exactly one of the service's ports as the default")
+		return "", berth.Invalid("mark exactly one of the service's ports as the default, or define one service for each, with port")
 	case ports[i].Port == 0:
 		return "", berth.Invalid("the default of the service's ports has no number: set its port")
 	case *port != 0 && *port != ports[i].Port:

@@ -182,6 +182,10 @@ func (b *firstBytes) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+func (b *firstBytes) String() string {
+	return strings.ReplaceAll(string(bytes.TrimSpace(*b)), "\n", " ")
+}
+
 func run(ctx context.Context, argv []string, e *Event) (string, error) {
 	body, err := json.Marshal(e)
 	if err != nil {
@@ -195,7 +199,7 @@ func run(ctx context.Context, argv []string, e *Event) (string, error) {
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second // a child in the background may keep the pipes open
 	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return "", fmt.Errorf("notify.command: %s", redact.Output(fmt.Sprintf("%v: %s", err, bytes.TrimSpace(output)), argv))
+		return "", fmt.Errorf("notify.command: %s", redact.Output(withText(err.Error(), output.String()), argv))
 	}
-	return withText("the command exits with status 0", redact.Output(string(bytes.TrimSpace(output)), argv)), nil
+	return withText("the command exits with status 0", redact.Output(output.String(), argv)), nil
 }

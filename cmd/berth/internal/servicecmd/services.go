@@ -18,6 +18,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/daemon/options"
 	"berth/internal/client"
+	"berth/internal/domains"
 	"berth/internal/text/plain"
 )
 
@@ -44,7 +45,7 @@ the options describe. They outlast a restart. This gives a device without an age
     -check-http /health -hosts nas.example.com
 
 The device is out of DNS while this host is down, so run the same command on a second host. It then
-stays while either host finds it healthy. To change it, repeat the command with other options.`
+stays while either host finds it healthy. To change it, repeat the whole command, with -hosts too.`
 
 // checkInterval is also the timeout. Both are the defaults of checks in labels.
 const checkInterval = berth.Duration(10 * time.Second)
@@ -68,7 +69,7 @@ func (c *registerCommand) Flags(f *cli.FlagSet) {
 	f.StringVar(&c.def.SocketPath, "socket", "", "unix socket instead of address and port")
 	f.StringVar(&c.def.Kind, "kind", "", "accepted when empty; there is no service mesh")
 	f.StringVar(&c.checkHTTP, "check-http", "", "path or URL that must respond with 2xx; checked every 10 s")
-	f.BoolVar(&c.checkTCP, "check-tcp", false, "the port must accept connections; checked every 10 s")
+	f.BoolVar(&c.checkTCP, "check-tcp", false, "the port must accept connections; also for a device with a login or a self-signed certificate")
 	f.Var(&c.hosts, "hosts", "comma-separated names below a private domain such as lan, or one of 'berth domain add'")
 	f.Var(&c.tags, "tag", "tag; repeatable")
 	f.Var(&c.meta, "meta", "metadata key=value; repeatable")
@@ -79,6 +80,9 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 	defs, err := c.definitions(args)
 	if err != nil {
 		cli.PrintConfigErrors(e, err)
+		if c.def.Name == "" && len(args) > 0 && !existingFiles(nil, args[:1]) {
+			e.Errorf("For a service of that name, write -name %s.", plain.Operand(args[0]))
+		}
 		return 1
 	}
 	register := e.Agent.Agent().Register
@@ -86,6 +90,11 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 		register = e.Agent.Agent().Replace
 	}
 	for _, d := range defs {
+		if why := domains.WrongAddress(d.Address); why != "" && (len(c.def.Checks) > 0 || len(d.Hosts) > 0) {
+			return e.Errorf("Error: %s", why)
+		} else if why != "" { // the catalog takes any text, and programs may read it there
+			e.Errorf("Warning: %s", why)
+		}
 		if err := register(e.Ctx, d); err != nil {
 			return e.Errorf("Error registering service %q: %v", d.Name, err)
 		}
@@ -115,7 +124,7 @@ func (c *registerCommand) addChecks() error {
 		add(berth.CheckTarget{HTTP: c.checkHTTP})
 	}
 	if c.checkTCP {
-		add(berth.CheckTarget{TCP: strconv.Itoa(c.def.Port)})
+		add(berth.CheckTarget{TCP: berth.OwnPort})
 	}
 	return nil
 }
@@ -188,6 +197,7 @@ func (c *deregisterCommand) Run(e *cli.Env, args []string) int {
 		}
 		if err := e.Agent.Agent().Deregister(e.Ctx, id); err != nil {
 			if client.HasStatus(err, http.StatusNotFound) {
+				defer noteOtherHosts(e, id)
 				defer inventory.SuggestInstance(e, id)
 			}
 			return e.Errorf("Error deregistering service %q: %v", id, err)
@@ -211,7 +221,7 @@ func noteOtherHosts(e *cli.Env, id string) {
 		}
 	}
 	if len(nodes) > 0 {
-		e.Printf("It is still registered on %s.", plain.Some(nodes, 5, plain.Line))
+		e.Printf("It is still registered on %s, where the same command removes it.", plain.Some(nodes, 5, plain.Line))
 	}
 }
 
