@@ -39,6 +39,9 @@ func TestBookmark_WhereACLsAllowByDefault(t *testing.T) {
 	a.soonSays("ui -bookmark first", 0, "can make changes")
 	_, secret, _ := strings.Cut(strings.TrimSpace(a.want("ui", "-bookmark", "second", "-for", "52w")), "#token=")
 	checkOnlyReads(t, &liveAgent{t: t, addr: a.addr, token: secret})
+	testutil.NoError(t, a.says("ui -bookmark second", 0, "no longer works"))
+	(&liveAgent{t: t, addr: a.addr, token: secret}).soonSays("catalog services", 1, "ACL not found")
+	testutil.NoError(t, a.says("acl token list", 0, "Bookmark: first"))
 
 	a.want("acl", "policy", "update", "-name", "ui-bookmark", "-rules", `operator = "write"`)
 	testutil.NoError(t, a.says("ui -bookmark third", 1, "was edited"))

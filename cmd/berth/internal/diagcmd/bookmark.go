@@ -1,16 +1,22 @@
 package diagcmd
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/apitypes"
 	"berth/internal/client"
+	"berth/internal/host/firewall"
+	"berth/internal/host/hostdns"
 )
 
 const (
@@ -47,11 +53,54 @@ func createBookmark(e *cli.Env, name string, ttl time.Duration) (token apitypes.
 		return token, fmt.Errorf("the policy %s was edited, and may allow more than reading; rename it first:\n"+
 			"  sudo berth acl policy update -id %s -name NEW-NAME", bookmarkPolicy, policy.ID)
 	}
-	return e.Agent.ACL().Tokens().Create(e.Ctx, apitypes.ACLToken{
+	token, err = e.Agent.ACL().Tokens().Create(e.Ctx, apitypes.ACLToken{
 		Description:   "Bookmark: " + name,
 		ACLGrants:     apitypes.ACLGrants{Policies: []berth.ACLLink{{ID: policy.ID}}},
 		ExpirationTTL: berth.Duration(ttl),
 	})
+	if err != nil {
+		return token, err
+	}
+	return token, revokeNamesakes(e, token)
+}
+
+// revokeNamesakes leaves one link for a name, so that the printed command revokes all that a lost device has.
+func revokeNamesakes(e *cli.Env, kept apitypes.ACLToken) error {
+	tokens := e.Agent.ACL().Tokens()
+	all, err := tokens.List(e.Ctx)
+	for _, t := range all {
+		isBookmark := slices.ContainsFunc(t.Policies, func(p berth.ACLLink) bool { return p.Name == bookmarkPolicy })
+		if isBookmark && t.Description == kept.Description && t.AccessorID != kept.AccessorID {
+			if err := tokens.Delete(e.Ctx, t.AccessorID); err != nil {
+				return fmt.Errorf("the former link of that name still works: %w", err)
+			}
+			e.Errorf("The former link of that name no longer works.")
+		}
+	}
+	return err
+}
+
+// adviseOnFirewall prints the rules that admit a phone, if the agent's host is this one and has a firewall.
+func adviseOnFirewall(e *cli.Env, login client.Login) {
+	_, local := e.Agent.LocalPort()
+	page, err := url.Parse(cmp.Or(login.Remote, login.Local))
+	if !local || err != nil {
+		return
+	}
+	at, err := netip.ParseAddrPort(net.JoinHostPort(login.Host, page.Port()))
+	if err != nil || at.Addr().IsLoopback() {
+		return
+	}
+	h, rule := new(hostdns.Host), firewall.Rule{Protocol: "tcp", Port: at.Port()}
+	for _, a := range h.Addresses() {
+		if a.Addr == at.Addr() {
+			rule.Interface, rule.To = a.Interface, a.Addr
+		}
+	}
+	run := func(argv ...string) (string, error) { return h.Runner().Run(e.Ctx, "", argv...) }
+	if rules := firewall.Find(run).Allow(rule); rules != "" {
+		e.Errorf("This host has a firewall. If it does not admit the phone yet, run as root:\n%s\n", strings.Trim(rules, "\n"))
+	}
 }
 
 func describeBookmark(token apitypes.ACLToken) string {

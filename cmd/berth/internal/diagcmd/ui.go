@@ -18,7 +18,8 @@ var uiSpecs = []cli.Spec{{
 		"-write. It ends when the agent restarts. Only the URL goes to stdout.\n\n" +
 		"For a phone or a bookmark, run this on a server:\n\n  sudo berth ui -bookmark phone\n\n" +
 		"That URL works for 90 days, also after restarts. It is read-only, and shows no keys or tokens. The\n" +
-		"command prints how to revoke it; `berth acl token list` finds it later.",
+		"command prints how to revoke it; `berth acl token list` finds it later. A new link revokes the former one\n" +
+		"of that name, so give each device its own.",
 	New: func() cli.Action { return new(uiCommand) },
 }}
 
@@ -82,6 +83,7 @@ func (c *uiCommand) printLink(e *cli.Env, login client.Login) int {
 	e.Errorf("\n%s", about)
 	if c.bookmark != "" {
 		adviseOnPhone(e, login, page)
+		adviseOnFirewall(e, login)
 	}
 	local, err := url.Parse(login.Local)
 	switch {
