@@ -54,7 +54,9 @@ func (a *Agent) GrantHosts(grants map[string]map[string]string) {
 		if old := h.services[id]; old != nil {
 			row := *old.row // with the tags that others may have set
 			row.Meta = h.grantedRow(old.want).Meta
+			h.why = h.dirty.why[keyService+id] // of a registration that is not written yet
 			h.putService(id, old, &localService{src: old.src, want: old.want, row: &row})
+			h.why = berth.Origin{}
 		}
 	}
 	signal.Wake(h.flush)

@@ -25,6 +25,7 @@ func TestDevice(t *testing.T) {
 		testutil.Equal(t, h.Sh(strings.Replace(page.Script("services register"), "10.0.0.7", nas.IP, 1)), "Registered service: nas")
 	}
 	page.Run("berth wait", server)
+	server.Sh("berth history nas | grep 'registered.*root on host-2'")
 	call := lab.Call{Name: "nas.example.com", Port: 5000, Want: "nas"}
 	j.Send(j.Clients, call)
 	j.ArriveAt(j.Clients, nas.IP)
