@@ -24,7 +24,7 @@ func TestBookmark(t *testing.T) {
 		return m
 	}
 	const asRoot = `sudo() { "$@"; }; `
-	server.Sh(asRoot + find(`echo 'http_config.*`)[0] + "\n" + find(`ufw .*allow .*`)[0])
+	server.Sh(asRoot + find(`echo 'http_config.*\n.*`)[0] + "\n" + find(`ufw .*allow .*`)[0])
 	link := find(`is then:\s+(\S+)/ui/#token=(\S+)`)
 	request := "curl -sS -m 3 -H 'X-Consul-Token: " + link[2] + "' " + link[1]
 	phone.Await(request + "/ui/ -f && " + request + "/v1/catalog/nodes | grep host-1")

@@ -126,6 +126,6 @@ func adviseOnPhone(e *cli.Env, login client.Login, page string) {
 		restart = "docker compose restart berth"
 	}
 	e.Errorf("Only the agent's host reaches that address. For a phone, open the UI and the API to your LAN:\n"+
-		"  echo 'http_config: {open_to: [lan]}' | sudo tee /etc/berth/open-to-lan.yaml && %s\n"+
+		"  echo 'http_config: {open_to: [lan]}' | sudo tee /etc/berth/open-to-lan.yaml\n  %s\n"+
 		"The link for the phone is then:\n  %s%s\n", restart, lan, page)
 }
