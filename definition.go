@@ -98,10 +98,10 @@ type ContainerReport struct {
 type Naming struct {
 	Name    string   // of the service; with several ports, each gets its number appended
 	Project string   `json:",omitempty"` // of Compose
-	Labels  []string `json:",omitempty"` // KEY=VALUE; none if labels are not enough
-	Note    string   `json:",omitempty"` // what they cannot do
+	Labels  []string `json:",omitempty"` // KEY=VALUE; none if a name and a published port are not enough
+	Note    string   `json:",omitempty"` // what else it needs, or what may surprise
 
-	Qualified *Naming `json:"-"` // the same with Project before the name, for when others use Name
+	Qualified *Naming `json:",omitempty"` // the same with Project before the name, for when others use Name
 }
 
 // Advice tells people what a reason code means and what to do. It is empty without a reason.

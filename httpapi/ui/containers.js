@@ -34,7 +34,7 @@ export function waiting() {
 
 function add(out, c, at) {
   if (c.OnPurpose && c.Reason === 'explicit-no-name') { // an older agent sends no Naming
-    out.unlabelled.push({ name: c.Name, ...at, image: c.Image, naming: c.Naming || { Labels: [c.Try] } });
+    out.unlabelled.push({ name: c.Name, ...at, image: c.Image, detail: c.Detail || '', naming: c.Naming || { Labels: [c.Try] } });
     return;
   }
   if (c.OnPurpose) {

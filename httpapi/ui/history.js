@@ -49,7 +49,8 @@ function change(entry, dc) {
     name: entry.ContainerName || entry.Container || entry.ServiceID,
     cause: needsCause ? brief(entry.Text) : '',
     exit,
-    by: entry.ByName?.replace(/^Commands of (?=root on )/, '') || entry.By || sources[entry.Cause] || '',
+    by: entry.ByName?.replace(/^Commands of (?=root on )/, '') ||
+      (entry.By ? `token ${entry.By.slice(0, 8)}` : sources[entry.Cause] || ''),
     person: Boolean(entry.By),
   };
 }

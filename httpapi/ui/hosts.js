@@ -45,11 +45,13 @@ export function host(name) {
   const x = fleet.hosts.find((x) => where(x) === name);
   if (!x) return null;
   const on = steady('instances', x.instances.toSorted((a, b) => (a.status === 'ok') - (b.status === 'ok')), (i) => i.key), mine = waiting().list.filter((u) => where(u) === name), blind = waiting().blind.find((b) => where(b) === name);
+  const unlabelled = waiting().unlabelled.filter((u) => where(u) === name);
+  const left = mine.length + unlabelled.length;
   const wrong = problems().filter((p) => p.Datacenter === x.dc && p.Node === x.name && screenOf(p) !== 'containers');
   const facts = [['Address', copyable(x.address)], ['Datacenter', x.dc], ['Role', role(x)], ['berth', builds()(x)], ['Round trip', roundTrip(x)]].filter(([, v]) => v);
   return { title: x.name, body: [
     h('p', { class: 'crumb' }, link('hosts', 'Hosts')),
-    head(x.name, x.alive ? `${x.agent ? 'Alive. ' : ''}${count(on.length, 'instance')}; ${blind ? 'new containers get no name' : mine.length ? `${count(mine.length, 'container')} not registered` : 'every container is registered'}.`
+    head(x.name, x.alive ? `${x.agent ? 'Alive. ' : ''}${count(on.length, 'instance')}${blind ? '; new containers get no name' : left ? `; ${count(left, 'container')} not registered` : ''}.`
       : `Does not answer since ${clock(x.since)}, ${ago(x.since)}. What follows is what it said last.`),
     problemList(wrong),
     h('dl', { class: 'facts' }, facts.map(([k, v]) => h('div', {}, h('dt', {}, k), h('dd', {}, v)))),
@@ -57,7 +59,7 @@ export function host(name) {
       button('Forget it...', 'operator write', () => forget(x), 'go'))),
     blind && !wrong.some((p) => p.Kind === 'docker-unreachable') && section('Containers are not known', h('p', {}, blind.text)),
     mine.length > 0 && section('Not registered', reasons(mine)),
-    unlabelledSection(waiting().unlabelled.filter((u) => where(u) === name)),
+    unlabelledSection(unlabelled),
     h('section', { 'data-steady': 'instances' }, h('div', { class: 'title' }, h('h2', {}, 'Instances')), instanceTable(on, 'host')),
   ] };
 }

@@ -47,6 +47,6 @@ export function button(text, right, onclick, look = 'button') {
     return h('button', { class: look, disabled: true, title: 'This login is read-only: run berth ui -write' }, text);
   }
   const allowed = may(right), [resource, access, ...name] = right.split(' ');
-  const why = fleet.lost ? 'The agent does not answer' : leaderless() ? 'The servers have no leader: nothing can be changed now' : allowed === false ? `Your token lacks ${resource}:${access}${name.length ? ` for ${name.join(' ')}` : ''}` : null;
+  const why = fleet.lost ? 'The agent does not answer' : leaderless() ? 'The servers have no leader: nothing can be changed now' : allowed === false ? `Your token lacks ${resource}:${access}${name.join('') ? ` for ${name.join(' ')}` : ''}` : null;
   return h('button', { class: look, disabled: Boolean(why), title: why, onclick }, text);
 }

@@ -10,6 +10,7 @@ import { copyable, section, to } from './parts.js';
  * @property {string} host
  * @property {string} dc
  * @property {string} image
+ * @property {string} detail
  * @property {{Labels?: string[], Note?: string}} naming
  */
 
@@ -18,11 +19,13 @@ const most = 200; // of several hosts
 /** @param {Unlabelled} container */
 function row(container) {
   const { name, image, naming } = container;
+  const more = container.detail.split('; ').filter((part) => part && !part.endsWith('no SERVICE_NAME for this port'));
   return h('div', { class: 'reason unlabelled', key: `${where(container)}/${name}` },
     h('div', {}, h('b', {}, name), ' on ', to.host(container), h('p', {}, image)),
     h('div', {},
       naming.Labels?.map((label) => h('div', {}, copyable(label, ''))),
-      naming.Note && h('p', {}, naming.Note)));
+      naming.Note && h('p', {}, naming.Note),
+      more.length > 0 && h('p', {}, more.join('; '))));
 }
 
 /** @param {Unlabelled[]} list */

@@ -92,6 +92,8 @@ func (w snippetWriter) curl() Snippet {
 			note = "Calls the service through the gateway."
 		}
 		return Snippet{Program: "curl", Text: "curl " + shellURL(w.links[0].URL), Note: note}
+	case len(w.all) > 0 && w.all[0].Service.Name == GatewayService:
+		return Snippet{Program: "curl", Note: "The gateway serves only the names in its own domain: call a service behind it."}
 	case named && w.Agent.Resolver:
 		args, note = byName, "Calls the service by its name."
 	case named:

@@ -13,11 +13,12 @@ import (
 
 const maxNamedPorts = 8
 
-// namingModes are the labels that a name may need beside it, the best first.
+// namingModes find out what a container lacks beside a name. Their labels are only tried, and not suggested, since
+// other hosts would not reach the addresses that they register.
 var namingModes = []struct{ label, note string }{
 	{"", ""},
-	{"SERVICE_ADDRESS_MODE=internal", "No port is published for other hosts, so this registers the container's own address."},
-	{"SERVICE_PORTLESS=true", "No port is known, so this registers only an address."},
+	{"SERVICE_ADDRESS_MODE=internal", "Also publish its port, at an address that other hosts reach."},
+	{"SERVICE_PORTLESS=true", "Also publish a port. In the host's network, write SERVICE_<port>_NAME instead."},
 }
 
 // naming returns the labels that would register a container without a name. read tries them out.
@@ -54,7 +55,7 @@ func (b *builder) tryName(name string, read func(*Container) Result) *berth.Nami
 		}
 		result := read(&trial)
 		if len(result.Instances) > 0 {
-			n.Labels, n.Note = append(nameLabels(n.Name, result), strings.Fields(mode.label)...), mode.note
+			n.Labels, n.Note = nameLabels(n.Name, result), mode.note
 			break
 		}
 		n.Note = "A name is not enough: " + cmp.Or(result.Detail, result.Reason) + "."

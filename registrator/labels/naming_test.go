@@ -24,9 +24,9 @@ func TestNaming_LabelsWorkWhenPasted(t *testing.T) {
 		web + "expose 443/tcp":                    "SERVICE_80_NAME=c",
 		web + "publish 8080>80/udp":               "SERVICE_80_NAME=c",
 		web + "publish 2222>22/tcp":               "SERVICE_22_NAME=c-22 SERVICE_80_NAME=c-80",
-		bridge + "expose 5432/tcp":                "SERVICE_NAME=c SERVICE_ADDRESS_MODE=internal",
-		bridge + "publish 127.0.0.1:80>80/tcp":    "SERVICE_NAME=c SERVICE_ADDRESS_MODE=internal",
-		bridge + "name worker":                    "SERVICE_NAME=worker SERVICE_PORTLESS=true",
+		bridge + "expose 80/tcp":                  "SERVICE_NAME=c",
+		bridge + "publish 127.0.0.1:80>80/tcp":    "SERVICE_NAME=c",
+		bridge + "name worker":                    "SERVICE_NAME=worker",
 		"net host\nexpose 80/tcp":                 "SERVICE_NAME=c",
 		"net host\nexpose 80/tcp\nexpose 443/tcp": "SERVICE_80_NAME=c-80 SERVICE_443_NAME=c-443",
 	} {
@@ -40,6 +40,9 @@ func TestNaming_LabelsWorkWhenPasted(t *testing.T) {
 				if _, name, ok := strings.Cut(label, "_NAME="); ok {
 					promised[name] = true
 				}
+			}
+			if strings.HasPrefix(naming.Note, "Also publish") {
+				text += "\npublish 8080>80/tcp"
 			}
 			pasted := reader.read(parse(t, text))
 			for _, in := range pasted.Instances {

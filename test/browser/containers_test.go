@@ -41,7 +41,7 @@ func TestContainers_LabelsWorkWhenPasted(t *testing.T) {
 	containers := map[string]struct{ args, labels []string }{
 		"blog-app-1": {inProject("blog", "app", "-p", "8080"), []string{"SERVICE_NAME=blog-app"}},
 		"odd-app-1":  {inProject(markup, "app", "-p", "8080"), []string{"SERVICE_NAME=img-src-x-onerror-alert-1---app"}},
-		"blog-db-1":  {inProject("blog", "db", "--expose", "8080"), []string{"SERVICE_NAME=db", "SERVICE_ADDRESS_MODE=internal"}},
+		"blog-db-1":  {inProject("blog", "db", "--expose", "8080"), []string{"SERVICE_NAME=db"}},
 		"My_Git":     {[]string{"-p", "22", "-p", "8080"}, []string{"SERVICE_22_NAME=my-git-22", "SERVICE_8080_NAME=my-git-8080"}},
 	}
 	for name, c := range containers {
@@ -50,6 +50,7 @@ func TestContainers_LabelsWorkWhenPasted(t *testing.T) {
 	p := newPage(t, a.url, "containers")
 	p.headline("4 containers not registered")
 	p.says("wiki_1")
+	p.says("Also publish its port")
 	p.atBothWidths("unlabelled")
 	for name, c := range containers {
 		testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll(".unlabelled")]
@@ -57,7 +58,7 @@ func TestContainers_LabelsWorkWhenPasted(t *testing.T) {
 			.flatMap((row) => [...row.querySelectorAll("code")].map((label) => label.innerText))`), c.labels)
 	}
 	for screen, text := range map[string]string{
-		"containers": "odd-app-1", "hosts/dc1/host-1": "SERVICE_NAME=blog-app", "services/docs": markup, "activity": "wiki_1 registered",
+		"containers": "odd-app-1", "hosts/dc1/host-1": "4 containers not registered", "services/docs": markup, "activity": "wiki_1 registered",
 	} {
 		p.show(screen)
 		p.says(text)
@@ -68,6 +69,9 @@ func TestContainers_LabelsWorkWhenPasted(t *testing.T) {
 		engine.Docker("rm", "-f", name)
 		for _, label := range c.labels {
 			c.args = append(c.args, "-l", label)
+		}
+		if name == "blog-db-1" { // as its note says
+			c.args = append(c.args, "-p", "8080")
 		}
 		run(name, c.args...)
 	}

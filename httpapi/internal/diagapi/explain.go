@@ -105,6 +105,7 @@ func (h *Handlers) CatalogExplain(c *web.Call) (any, error) {
 	wg.Wait()
 	answers = slices.DeleteFunc(answers, func(h *hostContainers) bool { return h == nil })
 	if c.ReadsEvery(acl.Service) {
+		qualifyNames(answers)
 		return answers, nil
 	}
 	c.MarkFiltered()

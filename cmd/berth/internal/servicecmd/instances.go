@@ -174,7 +174,7 @@ func instanceRows(all []inventory.Instance, now time.Time, terminal bool) [][]st
 		where, since := x.Node, ""
 		switch id := x.ShortID(); {
 		case terminal && x.ContainerName != "" && x.ContainerName != id:
-			where += "/" + x.ContainerName + " (ID " + x.ID + ")"
+			where += "/" + x.ContainerName
 		case id != x.Service:
 			where += "/" + id
 		}
