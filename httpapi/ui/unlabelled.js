@@ -19,7 +19,8 @@ const most = 200; // of several hosts
 /** @param {Unlabelled} container */
 function row(container) {
   const { name, image, naming } = container;
-  const more = container.detail.split('; ').filter((part) => part && !part.endsWith('no SERVICE_NAME for this port'));
+  const more = container.detail.split('; ')
+    .filter((part) => part && !part.endsWith('no SERVICE_NAME for this port'));
   return h('div', { class: 'reason unlabelled', key: `${where(container)}/${name}` },
     h('div', {}, h('b', {}, name), ' on ', to.host(container), h('p', {}, image)),
     h('div', {},
