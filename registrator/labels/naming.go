@@ -17,7 +17,7 @@ const maxNamedPorts = 8
 // other hosts would not reach the addresses that they register.
 var namingModes = []struct{ label, note string }{
 	{"", ""},
-	{"SERVICE_ADDRESS_MODE=internal", "Also publish its port, at an address that other hosts reach."},
+	{"SERVICE_ADDRESS_MODE=internal", "Also publish its port, on the host's private address."},
 	{"SERVICE_PORTLESS=true", "Also publish a port. In the host's network, write SERVICE_<port>_NAME instead."},
 }
 
