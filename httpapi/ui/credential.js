@@ -36,17 +36,22 @@ function decrypt(bytes) {
 
 let stored = localStorage.getItem(key);
 const { lasting, temporary = [] } = JSON.parse(stored ?? '{}');
+const recent = decrypt(temporary);
+const expired = Date.parse(recent?.session?.Expires ?? '') < Date.now();
+const current = lasting && (!recent || expired) ? lasting : recent;
 
 export const credential = {
   /** @type {Login | undefined} */
-  login: lasting ?? decrypt(temporary),
-  stays: Boolean(lasting),
+  login: current,
+  stays: Boolean(lasting) && current === lasting,
 
   /** @param {Login | undefined} login replaces that of every tab */
   set(login, stays = false) {
     Object.assign(credential, { login, stays });
     if (login) {
-      const record = stays ? { lasting: login } : { temporary: encrypt(login) };
+      // A token that stays on this device returns after a login of `berth ui`.
+      const kept = login.session && !lasting?.session ? lasting : undefined;
+      const record = stays ? { lasting: login } : { lasting: kept, temporary: encrypt(login) };
       localStorage.setItem(key, JSON.stringify(record));
     } else {
       localStorage.removeItem(key);
