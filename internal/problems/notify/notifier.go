@@ -128,7 +128,9 @@ func New(node, path string, c Config, cluster Cluster, log *slog.Logger) (*Notif
 
 // Configure replaces the configuration.
 func (n *Notifier) Configure(c Config) {
-	n.config.Store(&c)
+	if old := n.config.Swap(&c); old != nil && old.Enabled() && !c.Enabled() {
+		n.cluster.Announce("") // the next step may be seconds away
+	}
 	n.configured.Fire()
 }
 

@@ -408,6 +408,8 @@ func TestNotifier_WithoutAReceiver_WaitsForOne(t *testing.T) {
 		testutil.Equal(d.t, cluster.steps.Load(), int64(2)) // the tag does not wait for a step
 		time.Sleep(2 * pollInterval)
 		testutil.Equal(d.t, cluster.steps.Load(), int64(4))
+		n.Configure(Config{})
+		testutil.Equal(d.t, cluster.steps.Load(), int64(5))
 	})
 }
 
