@@ -51,3 +51,13 @@ func TestExplain_SuggestsLabels(t *testing.T) {
 	testutil.Equal(t, strings.Count(one, "no SERVICE_NAME"), 1)
 	a.run("explain", "blog-mail-1").mustSay(t, 0, "Try: SERVICE_NAME=mail Port: 80/tcp")
 }
+
+func TestExplain_OneContainerGetsTheLabelOfTheList(t *testing.T) {
+	const report = `[{"Container":"abc","Name":"blog-app-1","Reason":"explicit-no-name","Naming":`
+	const own = report + `{"Labels":["SERVICE_NAME=app"],"Qualified":{}}}]`
+	a := newFakeAgent(t, map[string]string{
+		"GET /v1/agent/explain":   own,
+		"GET /v1/catalog/explain": `[{"Node":"n1","Containers":` + report + `{"Labels":["SERVICE_NAME=blog-app"]}}]}]`,
+	})
+	mustShow(t, onTerminal(t, "explain -node n1 blog-app-1", "BERTH_HTTP_ADDR="+a.URL, noColour), "SERVICE_NAME=blog-app")
+}

@@ -18,7 +18,7 @@ const maxNamedPorts = 8
 var namingModes = []struct{ label, note string }{
 	{"", ""},
 	{"SERVICE_ADDRESS_MODE=internal", "Also publish its port, on the host's private address."},
-	{"SERVICE_PORTLESS=true", "Also publish a port. In the host's network, write SERVICE_<port>_NAME instead."},
+	{"SERVICE_PORTLESS=true", "Also publish a port, on the host's private address."},
 }
 
 // naming returns the labels that would register a container without a name. read tries them out.
@@ -42,6 +42,10 @@ func (b *builder) naming(read func(*Container) Result) *berth.Naming {
 
 func (b *builder) tryName(name string, read func(*Container) Result) *berth.Naming {
 	n := &berth.Naming{Name: servicename.Label(cut(name, maxNameBytes-len("-65535")))}
+	if b.net.kind() == "host" && len(b.c.Exposed) == 0 {
+		n.Note = "Add the label SERVICE_<port>_NAME=" + n.Name + ", with the port on which it listens."
+		return n
+	}
 	for _, mode := range namingModes {
 		trial := *b.c
 		trial.Labels = map[string]string{}

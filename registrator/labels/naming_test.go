@@ -27,13 +27,14 @@ func TestNaming_LabelsWorkWhenPasted(t *testing.T) {
 		bridge + "expose 80/tcp":                  "SERVICE_NAME=c",
 		bridge + "publish 127.0.0.1:80>80/tcp":    "SERVICE_NAME=c",
 		bridge + "name worker":                    "SERVICE_NAME=worker",
+		"net host":                                "",
 		"net host\nexpose 80/tcp":                 "SERVICE_NAME=c",
 		"net host\nexpose 80/tcp\nexpose 443/tcp": "SERVICE_80_NAME=c-80 SERVICE_443_NAME=c-443",
 	} {
 		t.Run(text, func(t *testing.T) {
 			naming := reader.read(parse(t, text)).Naming
 			testutil.Equal(t, strings.Join(naming.Labels, " "), want)
-			testutil.Equal(t, strings.HasPrefix(naming.Note, "A name is not enough"), want == "")
+			testutil.Equal(t, strings.Contains(naming.Note, "not enough") || strings.Contains(naming.Note, "<port>"), want == "")
 			promised, registered := map[string]bool{}, map[string]bool{}
 			for _, label := range naming.Labels {
 				text += "\nlabel " + label
