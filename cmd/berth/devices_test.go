@@ -30,7 +30,8 @@ func TestServices_RegisterADevice(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-check-http health": "such as /health", "-check-http ftp://x/": "such as /health", "-check-tcp 22": "takes no value",
 		"-check-tcp -port 0": "add -port", "-hosts http://nas.lan": "not a host name",
-		"-check-tcp -address 127.0.0.1:80": "port separately", "-hosts nas.lan -address http://127.0.0.1": "port separately",
+		"-hosts nas.lan -address 127.0.0.314": "valid IP",
+		"-check-tcp -address 127.0.0.1:80":    "port separately", "-hosts nas.lan -address http://127.0.0.1": "port separately",
 	} {
 		a.run(register(flags)...).mustSay(t, 1, want)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/domains"
 	"berth/internal/dropin/consulservice"
 	"berth/internal/limits"
 )
@@ -60,6 +61,9 @@ func (l *loader) serviceDefinitions() map[string]bool {
 		}
 		if ids[s.ID] {
 			l.warn("services[%d] %q: another service has the ID %q, and the last one counts: give each its own id", i, s.Name, s.ID)
+		}
+		if why := domains.WrongAddress(s.Address); why != "" {
+			l.warn("services[%d] %q: %s", i, s.Name, why)
 		}
 		ids[s.ID] = true
 		l.noteLimit("services", i, cmp.Or(limits.Check(s), limits.CheckInstance(s.Tags, len(s.Checks))))

@@ -50,12 +50,13 @@ func Refusal(list []Domain, allowHosts []string, name string) string {
 	return why
 }
 
-// WrongAddress says that the address of a service has a port or is a URL, or returns "".
+// WrongAddress says that the address of a service has a port, is a URL or is a mistyped IP address, or returns "".
 func WrongAddress(address string) string {
-	if _, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil || !strings.ContainsAny(address, ":/ ") {
+	isName := !strings.ContainsAny(address, ":/ ") && strings.Trim(address, "0123456789.") != ""
+	if _, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil || isName || address == "" {
 		return ""
 	}
-	return fmt.Sprintf("DNS cannot return the address %.100q: give only an IP address or a host name, and the port separately", address)
+	return fmt.Sprintf("DNS cannot return the address %.100q: give only a valid IP address or a host name, and the port separately", address)
 }
 
 // ParseHosts returns the Hosts of a definition in the form of IsHost, each once. It does not look at the domains.

@@ -33,7 +33,8 @@ var serviceSpecs = []cli.Spec{
 		Name: "services deregister", Args: "[FILE...]", Synopsis: "Deregister services from this agent",
 		Literal: existingFiles,
 		Help: "Deregisters the services in the files, or the one with the given ID, which is its name by default.\n" +
-			"Run it on each host that has registered the service:\n\n  berth services deregister -id nas",
+			"Run it on each host that has registered the service:\n\n  berth services deregister -id nas\n\n" +
+			"A service of the agent's configuration returns at the next reload: delete its definition instead.",
 		New: func() cli.Action { return new(deregisterCommand) },
 	},
 }
