@@ -32,19 +32,26 @@ const scriptRemedy = `: Consul 1.1 has replaced it with args, whose value is a l
 // bareStanza returns the key that a whole file lacks around its content, such as service, or "". That is the first
 // kind of stanza that has most of the file's keys, and among them a name, which no configuration has.
 func (t *Table) bareStanza(file *yaml.Node) (wrapper string) {
-	most := len(file.Content) / 4 // half of the pairs
+	var keys []string
+	for pair := range slices.Chunk(file.Content, 2) {
+		keys = append(keys, Plain(pair[0].Value))
+	}
+	if !slices.Contains(keys, "name") {
+		return ""
+	}
+	most := max(len(keys)/2, 1)
 	for _, o := range t.options {
 		if o.alias == nil || !o.alias.One || o.typ.Elem().Kind() != reflect.Struct {
 			continue
 		}
 		stanza := NewTable(reflect.Zero(o.typ.Elem()).Interface(), nil, nil)
-		known, named := 0, false
-		for pair := range slices.Chunk(file.Content, 2) {
-			if name, ok := stanza.find("", pair[0].Value); ok {
-				known, named = known+1, named || name == "name"
+		known := 0
+		for _, key := range keys {
+			if _, ok := stanza.find("", key); ok {
+				known++
 			}
 		}
-		if named && known > most && known > 1 {
+		if known > most {
 			wrapper, most = o.key, known
 		}
 	}

@@ -41,8 +41,11 @@ func takenBy(service, node string) string {
 // definitions returns the agent's services with Hosts. Their metadata claims the names that the domains allow.
 func (a *Arbiter) definitions() []berth.ServiceDefinition {
 	defs := a.cfg.Definitions.ServicesWithHosts()
+	if len(defs) == 0 {
+		return nil
+	}
+	list, known := a.cfg.Domains()
 	for i := range defs {
-		list, known := a.cfg.Domains()
 		def := &defs[i]
 		granted := strings.Fields(def.Meta[berth.MetaNames])
 		def.Meta = map[string]string{}
