@@ -18,7 +18,7 @@ const (
 	// patience is how long a stored round-trip time may be wrong by a factor of two. The wait is inversely
 	// proportional to the error: a tenth of it for a factor of eleven, and ten times as much for 10 %.
 	patience = 10 * time.Minute
-	// converging is how long all reports are written after a node's first one, which rests on few measurements.
+	// converging is how long coordinates take to settle, after a node's first report or a change of its round-trip times.
 	converging = 90 * time.Second
 	// jitter is added to round-trip times before they are compared, since those of a LAN vary severalfold.
 	jitter = time.Millisecond
@@ -36,6 +36,7 @@ type Batch struct {
 	updates map[[2]string]berth.NodeCoordinate // by node and segment
 	ordered bool                               // a caller of the API has asked for a write
 	newNode time.Time                          // when a node last lacked a stored coordinate
+	hasty   time.Time                          // when the last write was, if its coordinates may not have settled
 
 	// wrongFor is the integral of the error over time, up to checked. So a brief outlier is seldom what gets stored.
 	wrongFor float64
@@ -72,10 +73,20 @@ func (b *Batch) TakeDue(stored func(node string) *berth.Coordinate) []berth.Node
 	}
 	b.wrongFor += worst * float64(time.Since(b.checked))
 	b.checked = time.Now()
-	if !b.ordered && time.Since(b.newNode) >= converging && b.wrongFor < float64(patience) {
+	if !b.due() {
 		return nil
 	}
 	clear(b.updates)
-	b.ordered, b.wrongFor = false, 0
+	b.ordered, b.wrongFor, b.hasty = false, 0, time.Time{}
+	// So large a change is due before it is fully measured, and the error that remains would be due only much later.
+	if worst*float64(converging) >= float64(patience) {
+		b.hasty = time.Now()
+	}
 	return all
+}
+
+func (b *Batch) due() bool {
+	followsNewNode := time.Since(b.newNode) < converging
+	refinesChange := !b.hasty.IsZero() && time.Since(b.hasty) >= converging
+	return b.ordered || followsNewNode || refinesChange || b.wrongFor >= float64(patience)
 }

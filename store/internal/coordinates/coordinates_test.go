@@ -59,3 +59,31 @@ func TestBatch_FollowsANewNodeWhileItConverges(t *testing.T) {
 		}
 	})
 }
+
+func TestBatch_RefinesOnlyALargeChange(t *testing.T) {
+	for name, tc := range map[string]struct {
+		halfway, final float64 // ms; the round trip was 1 ms
+		want           []float64
+	}{
+		"large":          {halfway: 50, final: 80, want: []float64{50, 80}},
+		"a LAN's jitter": {halfway: 4, final: 4.1, want: []float64{4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				at := func(ms float64) *berth.Coordinate { return &berth.Coordinate{Vec: []float64{ms / 1000}} }
+				stored := map[string]*berth.Coordinate{"a": at(0), "b": at(1)}
+				b, measured := NewBatch(), tc.halfway
+				var written []float64
+				for began := time.Now(); time.Since(began) < 10*time.Minute; time.Sleep(5 * time.Second) {
+					b.Add(Update{berth.NodeCoordinate{Node: "a", Coord: at(0)}, true})
+					b.Add(Update{berth.NodeCoordinate{Node: "b", Coord: at(measured)}, true})
+					if due := b.TakeDue(func(node string) *berth.Coordinate { return stored[node] }); due != nil {
+						written = append(written, measured)
+						stored["b"], measured = at(measured), tc.final
+					}
+				}
+				testutil.Equal(t, written, tc.want)
+			})
+		})
+	}
+}
