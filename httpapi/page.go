@@ -126,7 +126,8 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](operations.md#the-web-ui).
   ` + "`URLs`" + ` has [the service's URLs](calling.md#the-urls-of-a-service), the best first.
 - ` + "`/v1/agent/urls`" + ` maps each service of the agent's datacenter to its best URL, if it has one.
-  With ` + "`?no-caveats`" + `, it skips URLs that may fail, such as HTTPS under the catalog's domain.
+  With ` + "`?links`" + `, each service has an object instead. Its ` + "`URL`" + ` is the best one [without a caveat](operations.md#the-web-ui), and
+  ` + "`ByAddress`" + ` is one for devices that do not use berth's DNS.
 - ` + "`/v1/catalog/instances`" + ` lists all instances by node, with their [verdicts](redeploy.md#verdicts). ` + "`only-passing=`" + ` overrides
   that option of the responding agent. A blocking query may return only the changed nodes, without ` + "`Verdict`" + ` and ` + "`Reason`" + `.
   Read the whole list again when ` + "`Rules`" + ` changes.

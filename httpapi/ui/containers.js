@@ -3,7 +3,7 @@ import { ask } from './actions.js';
 import { call, read } from './api.js';
 import { h } from './dom.js';
 import { called, fleet, unique, where } from './fleet.js';
-import { copyable, count, head, names, section, to } from './parts.js';
+import { copyable, count, head, names, section, to, withCommands, withKnownCommands } from './parts.js';
 import { problemList, screenOf } from './problemlist.js';
 import { problems } from './problems.js';
 import { cell, table } from './table.js';
@@ -64,8 +64,8 @@ export function reasons(list) {
   return groups(list, advice).map((group) => h('div', { class: 'reason', key: advice(group[0]) },
     h('div', {}, h('h2', {}, group[0].title), groups(group, (u) => u.detail + u.hints).map((same) => h('p', { key: same[0].detail + same[0].hints },
       same.slice(0, most).map((u, n) => [n > 0 && h('br'), h('b', {}, u.name), ' on ', to.host(u), u.ports.length > 0 && `, port ${names(u.ports)}`]), same.length > most && [h('br'), `and ${same.length - most} more`],
-      [same[0].detail, ...same[0].hints].filter(Boolean).map((line) => [h('br'), line])))),
-    h('div', {}, group[0].remedy, unique(group.map((u) => u.try)).filter(Boolean).slice(0, most).map((line) => h('p', {}, copyable(line))))));
+      [same[0].detail, ...same[0].hints].filter(Boolean).map((line) => [h('br'), withKnownCommands(line)])))),
+    h('div', {}, withCommands(group[0].remedy), unique(group.map((u) => u.try)).filter(Boolean).slice(0, most).map((line) => h('p', {}, copyable(line))))));
 }
 
 export function containers() {
@@ -101,7 +101,7 @@ async function explain(i) {
   const { value } = await call('GET', '/v1/agent/explain', { query: { container: i.container, node: i.host, dc: i.dc } }).catch((e) => ({ value: [{ Detail: e.message }] }));
   const port = value.flatMap((c) => c.Ports || []).find((p) => p.ServiceID === i.id), hints = value.flatMap((c) => c.Hints || []), rows = port ? Object.entries(port.From || {}) : [];
   ask(`${i.container} on ${i.host}`, port ? `Port ${port.Port} is registered as ${port.Service}, at ${port.Address}.` : value[0]?.Detail || 'The container is gone.',
-    [hints.map((line) => h('p', {}, line)),
+    [hints.map((line) => h('p', {}, withKnownCommands(line))),
       port && definitions('Who gets which address from DNS',
         port.Ways?.map((way) => way.split(': ')) || [['all clients', port.Address]]),
       definitions('Where its settings come from', rows),

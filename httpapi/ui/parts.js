@@ -45,6 +45,22 @@ export function ago(t) {
 }
 export const since = (t) => t ? h('span', { class: 'since' }, clock(t), h('small', {}, ago(t))) : '';
 
+/**
+ * A remedy has its commands in backquotes.
+ * @param {string} text
+ */
+export function withCommands(text) {
+  return text.split(/`([^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
+}
+
+/**
+ * Advice that quotes what users wrote keeps all other backquotes, such as those of a Traefik rule.
+ * @param {string} text
+ */
+export function withKnownCommands(text) {
+  return text.split(/`((?:berth|docker) [^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
+}
+
 export function copyable(text, shown) {
   return h('span', { class: 'copyable' }, h('code', {}, shown || text), copyButton(text));
 }

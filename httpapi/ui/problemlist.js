@@ -3,7 +3,7 @@ import { ask } from './actions.js';
 import { h } from './dom.js';
 import { fleet } from './fleet.js';
 import { light } from './harbour.js';
-import { icon, link, placeOf, since, steady, to } from './parts.js';
+import { icon, link, placeOf, since, steady, to, withCommands } from './parts.js';
 import { dismiss, problems } from './problems.js';
 import { button } from './rights.js';
 
@@ -113,14 +113,6 @@ function dismissButton(problem) {
 
 /** @param {Problem} problem */
 const keyOf = (problem) => `${problem.Datacenter}/${problem.ID}`;
-
-/**
- * A remedy has its commands in backquotes.
- * @param {string} text
- */
-function withCommands(text) {
-  return text.split(/`([^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
-}
 
 /**
  * Names the services that a problem takes down, unless that is its headline.

@@ -5,7 +5,7 @@ import { keep } from './address.js';
 import { path, read } from './api.js';
 import { h } from './dom.js';
 import { fleet } from './fleet.js';
-import { answerOf, copyable, copyButton, nothing, section } from './parts.js';
+import { answerOf, copyable, copyButton, nothing, section, withKnownCommands } from './parts.js';
 import { operand } from './shell.js';
 import { copyableURL } from './url.js';
 
@@ -26,10 +26,17 @@ import { copyableURL } from './url.js';
 
 /** @typedef {{Program: string, Text?: string, Note: string}} Snippet serviceurl.Snippet in Go */
 /** @typedef {{URL: string, Via: string, Caveat?: string}} Link serviceurl.Link in Go */
-/** @typedef {{Clients?: Client[], URLs?: Link[], Notes?: string[], Snippets?: Snippet[]}} Report */
+/**
+ * @typedef {object} Report serviceurl.Report in Go
+ * @property {Client[]} [Clients]
+ * @property {Link[]} [URLs]
+ * @property {string} [ByAddress]
+ * @property {string[]} [Notes]
+ * @property {Snippet[]} [Snippets]
+ */
 
 /** @param {string | undefined} text */
-const paragraph = (text) => text && h('p', {}, text);
+const paragraph = (text) => text && h('p', {}, withKnownCommands(text));
 
 /**
  * Returns what a client calls: a URL, or else a sentence.
@@ -78,6 +85,11 @@ function ways(clients, links) {
       return (address || rest) && h('p', { class: 'other' }, `From ${client.Who}: `, address, ' ', rest);
     }),
   ];
+}
+
+/** @param {string | undefined} url */
+function forAPhone(url) {
+  return url && h('p', { class: 'other' }, "Without berth's DNS, as on a phone: ", copyableURL(url));
 }
 
 /**
@@ -139,7 +151,7 @@ export function howToCall(service, dc, tab) {
       || Snippets.find(({ Text }) => Text)?.Program || 'Details';
     const snippet = Snippets.find(({ Program }) => Program === chosen);
     return [
-      h('div', { class: 'reach' }, ways(Clients, report.URLs || [])),
+      h('div', { class: 'reach' }, ways(Clients, report.URLs || []), forAPhone(report.ByAddress)),
       h('div', { class: 'tabs', role: 'tablist' }, tabs.map((name) => h('button', {
         role: 'tab',
         'aria-selected': String(name === chosen),

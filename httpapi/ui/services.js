@@ -39,13 +39,13 @@ export function services(_, query) {
 function serviceTable(rows) {
   const urls = bestURLs();
   const columns = ['Service', 'Instances', 'URL', '-Version', '-Tags', '>-Since'];
-  return table(columns, rows, (row) => serviceRow(row, urls.get(row.name) || ''), 'services');
+  return table(columns, rows, (row) => serviceRow(row, urls.get(row.name) || {}), 'services');
 }
 
-function serviceRow({ name, list }, url) {
+function serviceRow({ name, list }, { URL = '', ByAddress = '' }) {
   const { status, text } = summary(list), versions = unique(list.map((i) => i.version)).filter(Boolean);
   return h('tr', { key: name }, cell('', to.service(name)), cell('', h('div', { class: 'health' }, bar(list), status === 'ok' ? h('small', {}, text) : state(status, text))),
-    cell('URL', urlLink(url)),
+    cell('URL', [urlLink(URL), ByAddress && h('small', {}, URL && ' or ', urlLink(ByAddress))]),
     cell('-', versions.slice(0, 3).map((v, n) => [n ? ', ' : '', to.find('version:' + v, v)])), cell('-', unique(list.flatMap((i) => i.tags)).slice(0, 4).map(to.tag)),
     cell('>-', since(first(own(list)))));
 }

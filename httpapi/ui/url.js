@@ -3,8 +3,8 @@ import { read } from './api.js';
 import { h } from './dom.js';
 import { copyButton } from './parts.js';
 
-// Users choose the names in a URL, so anything but a web address with a plain host name stays text.
-const linkable = /^https?:\/\/\w[\w.-]*(:\d+)?$/;
+// Users choose the names in a URL, so anything but a web address with a plain host stays text.
+const linkable = /^https?:\/\/(\w[\w.-]*|\[[\da-f:]+\])(:\d+)?$/i;
 // Browsers refuse these ports, which belong to other protocols.
 const refusedPort = /:(1719|172[03]|2049|3659|4045|4190|506[01]|6000|6566|666[5-9]|6679|6697|10080)$/;
 
@@ -21,9 +21,9 @@ export function copyableURL(url) {
 }
 
 /**
- * Returns the best URL of each service of the agent's datacenter, from one request.
- * @returns {Map<string, string>}
+ * Returns the URLs of each service of the agent's datacenter, from one request.
+ * @returns {Map<string, {URL?: string, ByAddress?: string}>}
  */
 export function bestURLs() {
-  return new Map(Object.entries(read('/v1/agent/urls', { 'no-caveats': '' }, 10, 2).value || {}));
+  return new Map(Object.entries(read('/v1/agent/urls', { links: '' }, 10, 2).value || {}));
 }

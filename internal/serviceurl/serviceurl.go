@@ -63,6 +63,7 @@ type Report struct {
 	Instances []Instance // at most 64, those of this host first
 	Clients   []Client   // the last one includes this host's own programs; none if there is no instance
 	URLs      []Link     `json:",omitempty"` // the best first
+	ByAddress string     `json:",omitempty"` // see the function of that name
 	Notes     []string   `json:",omitempty"`
 	Snippets  []Snippet  `json:",omitempty"`
 }
@@ -122,7 +123,7 @@ func Explain(in Input) Report {
 	r.Notes, r.LeftAlone = slices.Concat(r.Notes, s.projectNote(), s.proofNote()), s.leftAlone()
 	host := s.viewFrom("")
 	r.Notes = append(r.Notes, s.sortingNote(host)...)
-	r.Clients, r.URLs = s.clients(host), URLs(in)
+	r.Clients, r.URLs, r.ByAddress = s.clients(host), URLs(in), ByAddress(in)
 	if in.Agent != nil {
 		r.Snippets = s.snippets(host, r.Clients[len(r.Clients)-1], r.URLs)
 	}

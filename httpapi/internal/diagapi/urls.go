@@ -10,6 +10,12 @@ import (
 	"berth/internal/serviceurl"
 )
 
+// serviceLinks are what the web UI offers for a service.
+type serviceLinks struct {
+	URL       string `json:",omitempty"` // the best one without a caveat
+	ByAddress string `json:",omitempty"`
+}
+
 // AgentURLs answers GET /v1/agent/urls with the best URL of each service of this datacenter that has one.
 func (h *Handlers) AgentURLs(c *web.Call) (any, error) {
 	services, _, err := h.cfg.Store.Services(c.Ctx, replica)
@@ -20,7 +26,7 @@ func (h *Handlers) AgentURLs(c *web.Call) (any, error) {
 	noWait, cancel := context.WithCancel(c.Ctx)
 	cancel()
 	others := &otherServices{store: h.cfg.Store, call: c}
-	proxies, urls := others.proxies(), map[string]string{}
+	proxies, urls := others.proxies(), map[string]any{}
 	for service := range services {
 		if !c.Reads(acl.Service, service) {
 			c.MarkFiltered()
@@ -36,10 +42,13 @@ func (h *Handlers) AgentURLs(c *web.Call) (any, error) {
 		in := serviceurl.Input{Name: h.inDomain(service + ".service."), Node: h.cfg.NodeName, Way: h.wayFromHere, Proxies: proxies}
 		in.Situation, in.Partial = visibleSituation(c, h.situation(noWait, service, entries))
 		links := serviceurl.URLs(in)
-		if c.Form.Has("no-caveats") {
-			links = slices.DeleteFunc(links, func(l serviceurl.Link) bool { return l.Caveat != "" })
-		}
-		if len(links) > 0 {
+		if c.Form.Has("links") {
+			offered := serviceLinks{ByAddress: serviceurl.ByAddress(in)}
+			if i := slices.IndexFunc(links, func(l serviceurl.Link) bool { return l.Caveat == "" }); i >= 0 {
+				offered.URL = links[i].URL
+			}
+			urls[service] = offered
+		} else if len(links) > 0 {
 			urls[service] = links[0].URL
 		}
 	}
