@@ -12,11 +12,11 @@ const kinds = {
   deregistered: { icon: 'none', ofInstance: 'removed', ofHost: 'left the catalog' },
   drained: { icon: 'drained', ofInstance: 'drained' },
   returned: { icon: 'ok', ofInstance: 'back' },
-  passing: { icon: 'ok', ofInstance: 'healthy', ofHost: 'answers again' },
+  passing: { icon: 'ok', ofInstance: 'healthy', ofHost: 'is healthy again' },
   failover: { icon: 'degraded', ofInstance: 'fails over' },
   failback: { icon: 'ok', ofInstance: 'is back' },
   warning: { icon: 'warn', ofInstance: 'in warning' },
-  critical: { icon: 'out', ofInstance: 'out', ofHost: 'does not answer; its instances left DNS' },
+  critical: { icon: 'out', ofInstance: 'out', ofHost: 'left DNS with its instances' },
 };
 
 /** @param {Change} change */
@@ -100,7 +100,9 @@ export function event(group) {
     const one = unique(group.map((change) => `${called(change)} ${change.name}`)).length === 1;
     text += one ? ` ${group.length} times ${since}` : ` (${group.length} changes ${since})`;
   }
-  text += newest.service && newest.cause ? `: ${newest.cause}` : '';
+  if (newest.cause) { // that of a removed host is "with 3 instances"
+    text += newest.service || newest.what !== 'deregistered' ? `: ${newest.cause}` : ` ${newest.cause}`;
+  }
   const origin = [newest.service && names(hosts, 2), newest.by && `by ${newest.by}`];
   return h('li', { key: oldest.key },
     h('time', {}, clock(newest.at, { seconds: true })),

@@ -119,3 +119,40 @@ func TestLinks_OnlyThoseThatWork(t *testing.T) {
 	testutil.Equal(t, value[string](p, links), "")
 	p.atBothWidths("caveat")
 }
+
+func TestLinks_APhoneGetsTheAddress(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "")
+	for name, address := range map[string]string{"nas": "192.0.2.7", "printer": "2001:db8::9"} {
+		a.put("/v1/catalog/register", map[string]any{
+			"Node": name, "Address": address, "Service": map[string]any{"Service": name, "Port": 5000, "Tags": []string{"http"}},
+		})
+	}
+	const links = `[...document.querySelectorAll("a.external")].map((a) => a.host).join(" ")`
+	p := newPage(t, a.url, "services")
+	p.until(links + ` === "nas.service.consul:5000 192.0.2.7:5000 printer.service.consul:5000 [2001:db8::9]:5000"`)
+	p.atBothWidths("by-address-list")
+	p.show("services/nas")
+	p.says("as on a phone")
+	testutil.Equal(t, value[string](p, links), "nas.service.consul:5000 192.0.2.7:5000")
+	p.atBothWidths("by-address")
+}
+
+func TestContainers_AdviceShowsCommandsAsCode(t *testing.T) {
+	t.Parallel()
+	engine := dockertest.Start(t)
+	a := startServer(t, "host-1", engine.Host(), newInstall(t))
+	engine.Docker("network", "create", "--internal", "closed")
+	engine.Docker("run", "-d", "--network", "closed", "-p", "8080", "-l", "SERVICE_NAME=wiki", dockertest.Image, "8080")
+	p := newPage(t, a.url, "containers")
+	p.until(`[...document.querySelectorAll(".reason code")].some((e) => e.innerText === "internal: true")`)
+	p.until(`!document.querySelector("main").innerText.includes("\x60")`)
+}
+
+func TestActivity_SaysWhyAHostLeftDNS(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "")
+	a.put("/v1/agent/check/register", map[string]any{"Name": "disk", "TTL": "1h", "Status": "passing"})
+	a.put("/v1/agent/check/fail/disk?note=full", nil)
+	newPage(t, a.url, "activity").says("host-1 left DNS with its instances: disk: full")
+}
