@@ -6,6 +6,7 @@ import { parse } from './address.js';
 import { nextRound, onAnswer, refreshSoon, token } from './api.js';
 import { cluster } from './cluster.js';
 import { containers, waiting } from './containers.js';
+import { credential } from './credential.js';
 import { h, show } from './dom.js';
 import { openSearch } from './find.js';
 import { fleet, start, tryNow } from './fleet.js';
@@ -39,6 +40,7 @@ function draw() {
   nextRound();
   connection();
   if (!fleet.loaded && !fleet.refused) return;
+  if (fleet.refused) credential.fallBack();
   const closed = fleet.refused || (fleet.partial && !fleet.hosts.length && !(token.get() && parts[0] === 'keys'));
   const view = closed && parts[0] !== 'access' ? refused() : page?.screen(name, query) || missing(name || parts[0]);
   show(main, login.offerToStay && !closed && stayChoice(), view.body);
@@ -54,7 +56,7 @@ function navigation(page, chosen) {
 /** @param {string} screen */
 function badge(screen) {
   const { n, critical } = countFor(screen);
-  return n > 0 && h('b', { class: critical ? null : 'calm', title: `${n} with problems`, 'aria-label': `${n} with problems` }, n);
+  return n > 0 && !fleet.refused && h('b', { class: critical ? null : 'calm', title: `${n} with problems`, 'aria-label': `${n} with problems` }, n);
 }
 
 // Data comes in bursts, so a new screen is drawn at most each 250 ms. What the user does is drawn at once.

@@ -58,6 +58,14 @@ export const credential = {
     }
     stored = localStorage.getItem(key);
   },
+
+  /** After a login of `berth ui` has ended, returns to the token that stays on this device. */
+  fallBack() {
+    if (credential.login?.session && !credential.stays && lasting && !lasting.session) {
+      credential.set(lasting, true);
+      location.reload();
+    }
+  },
 };
 
 // A page in the back/forward cache gets no storage events, so it looks again when it is shown.

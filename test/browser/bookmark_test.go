@@ -103,12 +103,19 @@ func TestBookmark(t *testing.T) {
 		value[bool](p, stayBox+`.click(), true`)
 		browser.newTab(link).says(signedIn) // which keeps the choice
 
-		out, err := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token, "-write").Output()
-		testutil.NoError(t, err)
-		p = browser.newTab(regexp.MustCompile(`#login=\S+`).FindString(string(out)))
-		p.says(signedIn)
-		p.show("access")
-		p.says("Signed in by berth ui") // and the next browser has the bookmark's login again
+		writing := func() {
+			out, err := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token, "-write").Output()
+			testutil.NoError(t, err)
+			p = browser.newTab(regexp.MustCompile(`#login=\S+`).FindString(string(out)))
+			p.says(signedIn)
+			p.show("access")
+			p.says("Signed in by berth ui")
+		}
+		writing()
+		a.kill() // which ends that login
+		a.start()
+		p.says("(ui-bookmark) until")
+		writing() // and the next browser has the bookmark's login again
 	})
 	a.kill()
 	a.start()

@@ -23,7 +23,7 @@ const (
 	sessionPrefix = "berth-ui-"
 	maxLogins     = 100 // for each token
 
-	textLoginOver = "This login has expired or was used before: run `berth ui` again"
+	textLoginOver = "This login has expired or was used before, or is for another host: run `berth ui` again"
 	textReadOnly  = "Permission denied: this login is read-only; `berth ui -write` gives one that is not"
 )
 

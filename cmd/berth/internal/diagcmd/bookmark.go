@@ -107,7 +107,7 @@ func describeBookmark(token apitypes.ACLToken) string {
 	return fmt.Sprintf("Open the link, choose \"Stay signed in on this device\", and bookmark the page.\n"+
 		"The login is read-only. Keep the link secret: it works until %s. To revoke it:\n"+
 		"  sudo berth acl token delete -accessor-id %s\n",
-		client.Expiry(token).Local().Format(time.DateOnly), token.AccessorID)
+		client.Expiry(token).Local().Format("2006-01-02 15:04"), token.AccessorID)
 }
 
 // adviseOnPhone says how a device without an SSH tunnel reaches the page.
