@@ -58,6 +58,8 @@ func (t *Table) bareStanza(file *yaml.Node) (wrapper string) {
 	return wrapper
 }
 
+const maxListedKeys = 20
+
 // unknown reports a key that its section does not have.
 func (d *decoder) unknown(key *yaml.Node, p place) {
 	full := join(p.path, key.Value)
@@ -80,6 +82,8 @@ func (d *decoder) unknown(key *yaml.Node, p place) {
 	}
 	if hint != "" {
 		hint = fmt.Sprintf(", did you mean %s?", hint)
+	} else if keys := p.table.inside[p.section]; p.path != "" && len(keys) <= maxListedKeys {
+		hint = "; the keys there are " + strings.Join(keys, ", ")
 	}
 	d.fail(key.Line, "invalid config key %s%s", full, hint)
 }
