@@ -38,6 +38,7 @@ func TestDevice_StaysWhileEitherHostFindsItHealthy(t *testing.T) {
 		c.start(1, 2)
 		s, a, b := c.servers[0], c.clients[0], c.clients[1]
 		c.now(a.refusesService(nasBody, "berth domain add example.com"))
+		c.now(a.refusesService(`{"Name":"nas","Address":"[2001:db8::7]","Hosts":["nas.lan"]}`, "without brackets"))
 		s.mustPut("/v1/domain/example.com", "{}")
 		time.Sleep(time.Second)
 		a.mustPut("/v1/agent/service/register", nasBody)

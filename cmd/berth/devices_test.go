@@ -5,8 +5,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestHelp_KeepsTheLinesOfAnExample(t *testing.T) {
@@ -30,11 +34,17 @@ func TestServices_RegisterADevice(t *testing.T) {
 	for flags, want := range map[string]string{
 		"-check-http health": "such as /health", "-check-http ftp://x/": "such as /health", "-check-tcp 22": "takes no value",
 		"-check-tcp -port 0": "add -port", "-hosts http://nas.lan": "not a host name",
-		"-hosts nas.lan -address 127.0.0.314": "valid IP",
-		"-check-tcp -address 127.0.0.1:80":    "port separately", "-hosts nas.lan -address http://127.0.0.1": "port separately",
+		"-hosts nas.lan -address 127.0.0.314": "valid IP", "-check-http -hosts nas.lan": "such as /health",
+		"-check-tcp -address [::1]": "without brackets", "-check-tcp -address fe80::1%lo": "valid IP",
+		"-check-tcp -name nas.lan": "one of the hosts", "-hosts nas.example.com": "`berth domain add example.com` on a server",
+		"-check-tcp -address 127.0.0.1:80": "port separately", "-hosts nas.lan -address http://127.0.0.1": "port separately",
 	} {
 		a.run(register(flags)...).mustSay(t, 1, want)
 	}
+	file := filepath.Join(t.TempDir(), "printer.yaml")
+	testutil.NoError(t, os.WriteFile(file, []byte("service: {name: printer, check: {http: health, interval: 1m}}"), 0o600))
+	a.run("services", "register", file).mustSay(t, 0, "such as /health")
+	a.run("validate", file).mustSay(t, 0, "such as /health")
 	a.want(register("-check-tcp -port 1")...)
 	a.want(register("")...)
 	a.want("wait", "nas") // the check has followed the port
@@ -43,6 +53,27 @@ func TestServices_RegisterADevice(t *testing.T) {
 	a.want(register("-check-http /health -hosts nas.lan,files.lan")...)
 	a.want("wait", "files.lan")
 	a.run("explain", "nas.lan").mustSay(t, 0, "nas on n1")
+	a.want("domain", "add", "example.com")
+	a.run(register("-hosts nas.exmaple.com")...).mustSay(t, 1, "nor below an added one: example.com;")
+	a.run("service", "register").mustSay(t, noCommand, "`berth services register`")
 	a.run("services", "deregister", "nas").mustSay(t, 1, "deregister -id nas")
 	a.run("services", "deregister", "-name", "nas").mustSay(t, 0, "Deregistered")
+}
+
+func TestServices_NotesOnADevice(t *testing.T) {
+	const instance = `{"Node":{"Node":%q},"Service":{"ID":"nas","Service":"nas","Address":%q,"Port":80},"Checks":[%s]}`
+	const check = `{"ServiceID":"nas"}`
+	a := newFakeAgent(t, map[string]string{
+		"PUT /v1/agent/service/register": "",
+		"GET /v1/agent/resolve":          `{"Status":"NXDOMAIN"}`,
+		"GET /v1/health/service/nas": "[" + fmt.Sprintf(instance, "same", "ds.local", check) + "," +
+			fmt.Sprintf(instance, "old", "10.0.0.7", check) + "," + fmt.Sprintf(instance, "blind", "ds.local", "") + "]",
+		"GET /v1/catalog/instances": `{"Nodes":[{"Node":"old","Status":"passing","Instances":[{"ID":"nas"}]}]}`,
+	})
+	environ := []string{"BERTH_HTTP_ADDR=" + a.URL, noColour}
+	shown := onTerminal(t, "services register -name nas -address ds.local -port 80 -check-http /", environ...)
+	mustShow(t, shown, "use -check-tcp", "DNS does not know ds.local", `old has registered it with the address "10.0.0.7"`,
+		"blind has registered it without a check")
+	testutil.Equal(t, strings.Count(shown, "Note:"), 2)
+	mustShow(t, onTerminal(t, "services deregister -id nas", environ...), "is registered on old, and not with this agent")
 }

@@ -60,7 +60,11 @@ func refuseUnknown(e *cli.Env, line commandLine, known map[string]string) int {
 		}
 		status = 1 // as for a group without its subcommand
 	}
-	if meant := meantCommand(parent, word, siblings, visible); meant != "" {
+	meant := meantCommand(parent, word, siblings, visible)
+	if len(line.args) > 0 && slices.Contains(visible, name+"s "+line.args[0]) { // as in `berth service register`
+		meant = name + "s " + line.args[0]
+	}
+	if meant != "" {
 		e.Errorf("Error: there is no command %q, did you mean `berth %s`?", name, meant)
 	} else {
 		e.Errorf("Error: there is no command %q; `berth %s-help` lists them", name, parent)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/domains"
 	"berth/internal/dropin/consulservice"
 	"berth/internal/limits"
 )
@@ -62,7 +61,7 @@ func (l *loader) serviceDefinitions() map[string]bool {
 		if ids[s.ID] {
 			l.warn("services[%d] %q: another service has the ID %q, and the last one counts: give each its own id", i, s.Name, s.ID)
 		}
-		if why := domains.WrongAddress(s.Address); why != "" {
+		for _, why := range consulservice.Mistakes(s) {
 			l.warn("services[%d] %q: %s", i, s.Name, why)
 		}
 		ids[s.ID] = true
@@ -113,6 +112,9 @@ func (l *loader) checkDefinitions(services map[string]bool) {
 		}
 		ids[id] = true
 		l.noteLimit("checks", i, limits.Check(c))
+		if why := consulservice.CheckMistake(c); why != "" {
+			l.warn("checks[%d] %q: %s", i, c.Name, why)
+		}
 		if c.ServiceID != "" && !services[c.ServiceID] {
 			l.warn("checks[%d] %q: no service of the configuration has the ID %q: the check waits until one is registered", i, c.Name, c.ServiceID)
 		}

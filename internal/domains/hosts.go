@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/internal/text/plain"
 )
 
 // MetaRefused says why a service lacks one of the Hosts of its definition.
@@ -36,27 +37,31 @@ func Refusal(list []Domain, allowHosts []string, name string) string {
 	case HidesMetadata(name):
 		return "Google's cloud answers its metadata there: programs would send their questions to the container"
 	case HidesShared(name):
-		return "not below a domain of your own, and would hide your network's names; `berth domain add " + parent + "` allows that"
+		return "not below a domain of your own, and would hide your network's names; `berth domain add " + parent + "` on a server allows that"
 	}
 	why := "not below a domain that registrator.allow_hosts allows: " + strings.Join(allowHosts, ", ")
+	if len(list) > 0 {
+		why += ", nor below an added one: " + plain.Some(list, 5, func(d Domain) string { return d.Name })
+	}
 	address, _ := netip.ParseAddr(name)
 	switch {
 	case !strings.Contains(parent, "."), address.IsValid():
 	case IsPublicSuffix(parent):
 		why += "; " + SuffixAdvice(name, "berth domain add")
 	default:
-		why += "; `berth domain add " + parent + "` adds yours"
+		why += "; `berth domain add " + parent + "` on a server adds yours"
 	}
 	return why
 }
 
-// WrongAddress says that the address of a service has a port, is a URL or is a mistyped IP address, or returns "".
+// WrongAddress says that the address of a service has a port or brackets, is a URL or is a mistyped IP address, or returns "".
 func WrongAddress(address string) string {
-	isName := !strings.ContainsAny(address, ":/ ") && strings.Trim(address, "0123456789.") != ""
-	if _, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil || isName || address == "" {
+	isName := !strings.ContainsAny(address, ":/[ ") && strings.Trim(address, "0123456789.") != ""
+	if ip, err := netip.ParseAddr(address); err == nil && ip.Zone() == "" || isName || address == "" {
 		return ""
 	}
-	return fmt.Sprintf("DNS cannot return the address %.100q: give only a valid IP address or a host name, and the port separately", address)
+	return fmt.Sprintf("DNS cannot return the address %.100q: give a valid IP address or a host name, "+
+		"without brackets, and the port separately", address)
 }
 
 // ParseHosts returns the Hosts of a definition in the form of IsHost, each once. It does not look at the domains.
@@ -73,8 +78,6 @@ func ParseHosts(def *berth.ServiceDefinition) ([]string, error) {
 		switch {
 		case !IsHost(name):
 			why = notAHost + "; write an international one in its xn-- form"
-		case WrongAddress(address) != "":
-			why = WrongAddress(address)
 		case name == address, name[0] == '*' && strings.HasSuffix(address, name[1:]):
 			why = "it is also the service's address, and would lead to itself; make that an IP address"
 		case size > maxHostsBytes:

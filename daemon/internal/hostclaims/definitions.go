@@ -18,6 +18,9 @@ type Definitions interface {
 
 // Admit refuses a definition that would not get all its Hosts, so that the caller learns why.
 func (a *Arbiter) Admit(def *berth.ServiceDefinition) error {
+	if why := domains.WrongAddress(def.Address); why != "" {
+		return berth.Invalid(why)
+	}
 	list, known := a.cfg.Domains()
 	for _, host := range def.Hosts {
 		if why := domains.Refusal(list, a.cfg.AllowHosts, host); known && why != "" {

@@ -1,4 +1,4 @@
-// Package consulservice reduces a service of Consul to what berth stores, and names what is lost.
+// Package consulservice reduces a service of Consul to what berth stores, and names what is lost or cannot work.
 package consulservice
 
 import (

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -15,10 +13,8 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
-	"berth/cmd/berth/internal/inventory"
 	"berth/daemon/options"
-	"berth/internal/client"
-	"berth/internal/domains"
+	"berth/internal/dropin/consulservice"
 	"berth/internal/text/plain"
 )
 
@@ -45,8 +41,11 @@ the options describe. They outlast a restart. This gives a device without an age
   berth services register -name nas -address 10.0.0.7 -port 5000 \
     -check-http /health -hosts nas.example.com
 
+For a name in your own domain, first run ` + "`berth domain add example.com`" + ` once, on a server.
+
 The device is out of DNS while this host is down, so run the same command on a second host. It then
-stays while either host finds it healthy. To change it, repeat the whole command, with -hosts too.`
+stays while either host finds it healthy. To change it, repeat the whole command, with -hosts too.
+Only its checks stay if you give none.`
 
 // checkInterval is also the timeout. Both are the defaults of checks in labels.
 const checkInterval = berth.Duration(10 * time.Second)
@@ -69,7 +68,7 @@ func (c *registerCommand) Flags(f *cli.FlagSet) {
 	f.IntVar(&c.def.Port, "port", 0, "port")
 	f.StringVar(&c.def.SocketPath, "socket", "", "unix socket instead of address and port")
 	f.StringVar(&c.def.Kind, "kind", "", "accepted when empty; there is no service mesh")
-	f.StringVar(&c.checkHTTP, "check-http", "", "path or URL that must respond with 2xx; checked every 10 s")
+	f.StringVar(&c.checkHTTP, "check-http", "", "path that must respond with 2xx every 10 s; for HTTPS, the whole URL")
 	f.BoolVar(&c.checkTCP, "check-tcp", false, "the port must accept connections; also for a device with a login or a self-signed certificate")
 	f.Var(&c.hosts, "hosts", "comma-separated names below a private domain such as lan, or one of 'berth domain add'")
 	f.Var(&c.tags, "tag", "tag; repeatable")
@@ -91,10 +90,11 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 		register = e.Agent.Agent().Replace
 	}
 	for _, d := range defs {
-		if why := domains.WrongAddress(d.Address); why != "" && (len(c.def.Checks) > 0 || len(d.Hosts) > 0) {
-			return e.Errorf("Error: %s", why)
-		} else if why != "" { // the catalog takes any text, and programs may read it there
-			e.Errorf("Warning: %s", why)
+		for _, why := range consulservice.Mistakes(&d) {
+			if len(c.def.Checks) > 0 || len(d.Hosts) > 0 {
+				return e.Errorf("Error: %s", why)
+			}
+			e.Errorf("Warning: %s", why) // Consul takes such a definition, and programs may read it in the catalog
 		}
 		if err := register(e.Ctx, d); err != nil {
 			return e.Errorf("Error registering service %q: %v", d.Name, err)
@@ -102,7 +102,7 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 		e.Printf("Registered service: %s", d.Name)
 	}
 	if len(c.def.Checks) > 0 && e.Width() > 0 {
-		e.Paragraph("", "It is in DNS while it is healthy. `berth explain "+plain.Operand(c.def.Name)+"` shows the result.")
+		noteOnDevice(e, &c.def)
 	}
 	return 0
 }
@@ -118,10 +118,6 @@ func (c *registerCommand) addChecks() error {
 		return errors.New("the check needs the service's port: add -port")
 	}
 	if c.checkHTTP != "" {
-		u, err := url.ParseRequestURI(c.checkHTTP)
-		if err != nil || !isPath && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-			return fmt.Errorf("-check-http %q: give a path such as /health, or an http or https URL", c.checkHTTP)
-		}
 		add(berth.CheckTarget{HTTP: c.checkHTTP})
 	}
 	if c.checkTCP {
@@ -132,6 +128,9 @@ func (c *registerCommand) addChecks() error {
 
 // definitions reads the files, or makes one definition from the flags.
 func (c *registerCommand) definitions(files []string) ([]berth.ServiceDefinition, error) {
+	if c.checkHTTP != "" && !consulservice.IsHTTPTarget(c.checkHTTP) {
+		return nil, fmt.Errorf("-check-http %q: give a path such as /health, or an http or https URL", c.checkHTTP)
+	}
 	if len(files) > 0 && (c.checkTCP || c.checkHTTP != "" || len(c.hosts) > 0) {
 		return nil, fmt.Errorf("unexpected argument %q: -check-tcp takes no value, -hosts takes commas, "+
 			"and a file has its own check and hosts", files[0])
@@ -197,33 +196,14 @@ func (c *deregisterCommand) Run(e *cli.Env, args []string) int {
 			return e.Errorf("Error: services deregister needs a file, or -id")
 		}
 		if err := e.Agent.Agent().Deregister(e.Ctx, id); err != nil {
-			if client.HasStatus(err, http.StatusNotFound) {
-				defer noteOtherHosts(e, id)
-				defer inventory.SuggestInstance(e, id)
-			}
-			return e.Errorf("Error deregistering service %q: %v", id, err)
+			return deregisterFailed(e, id, err)
 		}
 		e.Printf("Deregistered service: %s", id)
-		noteOtherHosts(e, id)
-	}
-	return 0
-}
-
-// noteOtherHosts tells a person which hosts still have an instance with this ID, as of a device.
-func noteOtherHosts(e *cli.Env, id string) {
-	if e.Width() == 0 {
-		return
-	}
-	all, _ := e.Agent.Live().Catalog().Fleet(e.Ctx) // the command has succeeded
-	var nodes []string
-	for _, x := range inventory.Instances(all) {
-		if x.ID == id {
-			nodes = append(nodes, x.Node)
+		if hosts := otherHosts(e, id); hosts != "" {
+			e.Printf("It is still registered on %s, where the same command removes it.", hosts)
 		}
 	}
-	if len(nodes) > 0 {
-		e.Printf("It is still registered on %s, where the same command removes it.", plain.Some(nodes, 5, plain.Line))
-	}
+	return 0
 }
 
 // existingFiles is a cli.Spec.Literal.
