@@ -17,6 +17,7 @@ func TestServiceID_PeopleReadTheContainersName(t *testing.T) {
 	environ := append(a.environ(), noColour)
 	mustShow(t, onTerminal(t, "instances My_Wiki", environ...), "n1/My_Wiki ")
 	mustShow(t, onTerminal(t, "explain docs.lan", environ...), "docs (My_Wiki on n1)", "My_Wiki n1 passing")
+	mustShow(t, onTerminal(t, "explain fixed", environ...), "My_Wiki n1 passing")
 	a.run("instances").mustSay(t, 0, "docs n1/fixed ")
 	a.run("drain", "-yes", "My_Wiki").mustSay(t, 0, "Drained fixed on n1")
 	mustShow(t, onTerminal(t, "drain -end fixed", environ...), "Put back My_Wiki on n1")

@@ -70,6 +70,9 @@ func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 			m.addServicesOf(found[0])
 		}
 	}
+	if m.empty() && !c.fromURL {
+		m.addInstances(arg)
+	}
 	if !m.complete {
 		for line := range strings.Lines(gaps.String()) {
 			e.Errorf("%s", strings.TrimSuffix(line, "\n"))
@@ -186,6 +189,15 @@ func (m *nameMatch) addService(name string) bool {
 		m.services[entries[0].Service.Name] = entries
 	}
 	return len(entries) > 0 || m.addUnlisted(name)
+}
+
+// addInstances adds the services that have an instance with this ID.
+func (m *nameMatch) addInstances(id string) {
+	services, err := m.catalog().Services(m.e.Ctx, client.CatalogQuery{Filter: "ServiceID == " + client.Quote(id)})
+	m.note(err)
+	for _, service := range slices.Sorted(maps.Keys(services)) {
+		m.complete = m.addService(service) || m.complete
+	}
 }
 
 // addUnlisted is addService for a service that the catalog lacks: it has failed over, or began without a leader.

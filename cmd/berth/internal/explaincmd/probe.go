@@ -173,6 +173,9 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 	case errors.As(err, &foreign):
 		return fmt.Sprintf("This host's resolver is %s, not berth, so %s resolves only if that server "+
 			"forwards to berth. %s", foreign.Server, name, resolverAdvice())
+	case err != nil && len(host.A) == 1 && hostName(host.A[0]):
+		return fmt.Sprintf("%s does not resolve on this host. It leads to %s, which must be in DNS too: /etc/hosts and mDNS "+
+			"do not count, so register an IP address instead. If DNS has that name: %s", name, host.A[0], resolverAdvice())
 	case err != nil:
 		return fmt.Sprintf("%s does not resolve on this host. %s", name, resolverAdvice())
 	case host.MoreA == 0 && !slices.ContainsFunc(host.A, hostName) && !slices.ContainsFunc(got, expected):

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"berth/internal/serviceurl"
@@ -19,6 +20,16 @@ func TestProbeAll_NotForAnotherHostsAgent(t *testing.T) {
 	r := &serviceurl.Report{Instances: []serviceurl.Instance{{Protocol: "tcp", Routes: []serviceurl.Route{route}}}}
 	testutil.Equal(t, probeAll(t.Context(), r, true)[0][0].result, "ok")
 	testutil.Equal(t, probeAll(t.Context(), r, false)[0][0].result, "not tried")
+}
+
+func TestResolverFault_NamesAnAddressThatDNSMayLack(t *testing.T) {
+	lookup := Surroundings.Lookup
+	t.Cleanup(func() { Surroundings.Lookup = lookup })
+	Surroundings.Lookup = func(context.Context, string) ([]string, error) { return nil, &net.DNSError{IsNotFound: true} }
+	for address, want := range map[string]bool{"ds.local": true, "192.0.2.7": false} {
+		got := resolverFault(t.Context(), "nas.service.consul", serviceurl.Client{A: []string{address}})
+		testutil.Equal(t, strings.Contains(got, "It leads to "+address), want)
+	}
 }
 
 func TestProbe_RealNetwork(t *testing.T) {
