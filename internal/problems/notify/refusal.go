@@ -26,7 +26,11 @@ type refusal struct {
 }
 
 func newRefusal(c *Config, resp *http.Response) *refusal {
-	return &refusal{resp.StatusCode, readBody(c, resp), pause(resp)}
+	reason := readBody(c, resp)
+	if to, err := resp.Location(); err == nil && resp.StatusCode/100 == 3 { // the rest of that URL may be a secret
+		reason = fmt.Sprintf("a redirect to %.100q, which is not followed: set notify.webhook to the final URL", to.Scheme+"://"+to.Host)
+	}
+	return &refusal{resp.StatusCode, reason, pause(resp)}
 }
 
 // readBody returns the beginning of a response, on one line and without the secrets of c.

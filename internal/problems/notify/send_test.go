@@ -2,6 +2,7 @@ package notify
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"mime"
 	"net/http"
@@ -78,6 +79,9 @@ func TestSend_FailuresKeepTheURLSecret(t *testing.T) {
 	server := httptest.NewServer(http.RedirectHandler("/elsewhere", http.StatusFound))
 	c := &Config{Webhook: server.URL + "/s3cret"}
 	redirected := Send(t.Context(), c, hostile)
+	if want := server.URL + `", which is not followed`; !strings.Contains(fmt.Sprint(redirected), want) {
+		t.Errorf("got %v, want %s", redirected, want)
+	}
 	server.Close()
 	for _, err := range []error{
 		redirected, Send(t.Context(), c, hostile), (&Config{Webhook: "hooks.example/s3cret"}).Validate(),
