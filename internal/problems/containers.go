@@ -139,5 +139,8 @@ func whyUnregistered(c *berth.ContainerReport) (why, remedy string) {
 	case reason == "", advice.OnPurpose, reason == reasonDeregistered, reason == reasonFlapping:
 		return "", "" // deliberate, or part of a crash
 	}
+	if rest, repeats := strings.CutPrefix(detail, strings.ToLower(advice.Title)); repeats && advice.Title != "" {
+		return advice.Title + rest, advice.Remedy
+	}
 	return strings.TrimSuffix(cmp.Or(advice.Title, reason)+": "+detail, ": "), advice.Remedy
 }

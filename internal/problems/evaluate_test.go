@@ -165,6 +165,12 @@ func TestEvaluate_OneCauseIsOneProblem(t *testing.T) {
 			f.Reports["c"].AddContainers("c", []berth.ContainerReport{{State: "running", Ports: []berth.PortReport{port}}},
 				func(string) bool { return true }, nil)
 		}, "deregistered critical c [pay]", "so long"},
+		"a detail that repeats its title": {func(f *Facts) {
+			f.Reports["c"].AddContainers("c", []berth.ContainerReport{{
+				State: "running", Name: "pay", Named: []string{"pay"}, Reason: "not-published", Detail: "the port is not published (-p)",
+				Advice: berth.Advice{Title: "The port is not published", Remedy: "Publish it."},
+			}}, func(string) bool { return true }, nil)
+		}, "unregistered warning c []", "The port is not published (-p)"},
 		"unlabelled twin": {func(f *Facts) {
 			f.Reports["a"].Labelled = []string{"web"}
 			f.Reports["b"].Implicit = []Unlabelled{{Service: "web", Container: "x"}, {Service: "web", Container: "x"}}
