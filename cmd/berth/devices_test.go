@@ -53,6 +53,8 @@ func TestServices_RegisterADevice(t *testing.T) {
 	a.want(register("-check-http /health -hosts nas.lan,files.lan")...)
 	a.want("wait", "files.lan")
 	a.run("explain", "nas.lan").mustSay(t, 0, "nas on n1")
+	a.run(register("-check-tcp -name NAS")...).mustSay(t, 1, `has the ID "nas"`)
+	a.run(register("-check-tcp")...).mustSay(t, 0, "it loses the name nas.lan")
 	a.want("domain", "add", "example.com")
 	a.run(register("-hosts nas.exmaple.com")...).mustSay(t, 1, "nor below an added one: example.com;")
 	a.run("service", "register").mustSay(t, noCommand, "`berth services register`")
@@ -75,5 +77,6 @@ func TestServices_NotesOnADevice(t *testing.T) {
 	mustShow(t, shown, "use -check-tcp", "DNS does not know ds.local", `old has registered it with the address "10.0.0.7"`,
 		"blind has registered it without a check")
 	testutil.Equal(t, strings.Count(shown, "Note:"), 2)
+	mustShow(t, onTerminal(t, "services register -name nas -port 80 -check-tcp", environ...), "add -tag http")
 	mustShow(t, onTerminal(t, "services deregister -id nas", environ...), "is registered on old, and not with this agent")
 }

@@ -1,10 +1,12 @@
 package servicecmd
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
@@ -14,12 +16,30 @@ import (
 	"berth/internal/text/plain"
 )
 
-// What a person should know after a device was registered or deregistered. A request that fails only omits a note.
+// What a person should know when a device is registered or deregistered. A request that fails only omits a note.
+
+// compareWithFormer looks at what the agent has under the definition's ID. The catalog ignores the case of IDs and the
+// agent does not, so two spellings would overwrite each other for ever.
+func compareWithFormer(e *cli.Env, def *berth.ServiceDefinition) (mistakes []string) {
+	id := cmp.Or(def.ID, def.Name)
+	services, _ := e.Agent.Agent().Services(e.Ctx)
+	for other := range services {
+		if other != id && strings.EqualFold(other, id) {
+			mistakes = append(mistakes, fmt.Sprintf("this agent has the ID %q, and the catalog ignores case: use that spelling", other))
+		}
+	}
+	if names := strings.Fields(services[id].Meta[berth.MetaNames]); len(names) > 0 && len(def.Hosts) == 0 {
+		e.Errorf("Note: without -hosts, it loses the name %s", plain.Some(names, 5, plain.Line))
+	}
+	return mistakes
+}
 
 func noteOnDevice(e *cli.Env, def *berth.ServiceDefinition) {
 	text := "It is in DNS while it is healthy. `berth explain " + plain.Operand(def.Name) + "` shows the result."
 	if def.Checks[0].HTTP != "" {
 		text += " If the device demands a login or has a self-signed certificate, use -check-tcp instead."
+	} else if len(def.Tags) == 0 {
+		text += " If it has a web page, add -tag http or -tag https, so that berth offers a URL."
 	}
 	e.Paragraph("", text)
 	if _, err := netip.ParseAddr(def.Address); err != nil && def.Address != "" {

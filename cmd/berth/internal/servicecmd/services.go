@@ -90,8 +90,12 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 		register = e.Agent.Agent().Replace
 	}
 	for _, d := range defs {
-		for _, why := range consulservice.Mistakes(&d) {
-			if len(c.def.Checks) > 0 || len(d.Hosts) > 0 {
+		mistakes, isDevice := consulservice.Mistakes(&d), len(c.def.Checks) > 0 || len(d.Hosts) > 0
+		if isDevice || e.Width() > 0 {
+			mistakes = append(mistakes, compareWithFormer(e, &d)...)
+		}
+		for _, why := range mistakes {
+			if isDevice {
 				return e.Errorf("Error: %s", why)
 			}
 			e.Errorf("Warning: %s", why) // Consul takes such a definition, and programs may read it in the catalog
