@@ -19,7 +19,7 @@ func (s *service) caveat(l Link) string {
 		return "The gateway serves only the names in its own domain."
 	case l.Via == ViaService && l.secure():
 		return "The certificate check fails unless your own authority covers " + l.Host +
-			". SERVICE_HOSTS gives the service the name that its certificate has."
+			". SERVICE_HOSTS, or -hosts for a device, gives the service the name that its certificate has."
 	case !slices.ContainsFunc(s.candidates, s.speaksScheme):
 		return "The port may not speak " + strings.ToUpper(s.scheme) + ". The tag http or https says what it speaks."
 	}

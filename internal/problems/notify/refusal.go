@@ -28,7 +28,7 @@ type refusal struct {
 func newRefusal(c *Config, resp *http.Response) *refusal {
 	reason := readBody(c, resp)
 	if to, err := resp.Location(); err == nil && resp.StatusCode/100 == 3 { // the rest of that URL may be a secret
-		reason = fmt.Sprintf("a redirect to %.100q, which is not followed: set notify.webhook to the final URL", to.Scheme+"://"+to.Host)
+		reason = fmt.Sprintf("a redirect to %.100q, which is not followed: set notify.webhook to the final URL", to.Scheme+"://"+to.Host+"/...")
 	}
 	return &refusal{resp.StatusCode, reason, pause(resp)}
 }

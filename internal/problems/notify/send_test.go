@@ -79,7 +79,7 @@ func TestSend_FailuresKeepTheURLSecret(t *testing.T) {
 	server := httptest.NewServer(http.RedirectHandler("/elsewhere", http.StatusFound))
 	c := &Config{Webhook: server.URL + "/s3cret"}
 	redirected := Send(t.Context(), c, hostile)
-	if want := server.URL + `", which is not followed`; !strings.Contains(fmt.Sprint(redirected), want) {
+	if want := server.URL + `/...", which is not followed`; !strings.Contains(fmt.Sprint(redirected), want) {
 		t.Errorf("got %v, want %s", redirected, want)
 	}
 	server.Close()

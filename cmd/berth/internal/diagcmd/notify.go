@@ -21,7 +21,7 @@ To set a receiver, add this to /etc/berth/berth.yaml on each server, and run ` +
     format: json    # or slack, or ntfy
 
 For a program, write command: [/usr/local/bin/page-me] in place of those two keys. It runs as the
-agent's user, who cannot read /root or /home.
+agent's user, in a sandbox where /root and /home are hidden and most other directories are read-only.
 
 If you have one server, give a client the receiver too, so that the loss of the server is reported.`,
 	New: cli.Showing((*cli.FlagSet).HTTP, notifyTest),

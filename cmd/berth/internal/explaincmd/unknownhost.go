@@ -29,7 +29,7 @@ func (m *nameMatch) whyUntraced(arg string) string {
 	list, listErr := m.e.Agent.Domains().List(m.e.Ctx)
 	return "berth has no instance with this name.\n" + m.dnsNote(host, list) +
 		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" +
-		hostRemedy(host, list, listErr) + "\n" + seeResolve(arg)
+		hostRemedy(host, list, listErr) + "\nFor a device such as a NAS, see `berth help services register`.\n" + seeResolve(arg)
 }
 
 // dnsNote returns a line on what DNS has for a name below an added domain. It sends no other name to the upstreams.
