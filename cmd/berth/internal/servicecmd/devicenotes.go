@@ -60,7 +60,7 @@ func noteOnDevice(e *cli.Env, def *berth.ServiceDefinition) {
 func differs(def *berth.ServiceDefinition, x *berth.HealthEntry) string {
 	s := x.Service
 	switch {
-	case s.ID != def.ID && (def.ID != "" || s.ID != def.Name), def.Address == "":
+	case s.ID != cmp.Or(def.ID, def.Name), def.Address == "": // without an address, each host means itself
 		return ""
 	case s.Address != def.Address || s.Port != def.Port:
 		return fmt.Sprintf("with the address %q and the port %d", s.Address, s.Port)
