@@ -10,8 +10,9 @@ import (
 
 // ByAddress returns a URL for a device that does not use berth's DNS, such as a phone, or "". It leads to one healthy
 // instance of this datacenter. HTTPS and reverse proxies need a name, and a container's own address is rarely routed.
-func ByAddress(in Input) string {
-	s := newService(in)
+func ByAddress(in Input) string { return newService(in).byAddress() }
+
+func (s *service) byAddress() string {
 	if s.scheme != "http" || s.proxied {
 		return ""
 	}

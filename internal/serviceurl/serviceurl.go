@@ -123,7 +123,7 @@ func Explain(in Input) Report {
 	r.Notes, r.LeftAlone = slices.Concat(r.Notes, s.projectNote(), s.proofNote()), s.leftAlone()
 	host := s.viewFrom("")
 	r.Notes = append(r.Notes, s.sortingNote(host)...)
-	r.Clients, r.URLs, r.ByAddress = s.clients(host), URLs(in), ByAddress(in)
+	r.Clients, r.URLs, r.ByAddress = s.clients(host), URLs(in), s.byAddress()
 	if in.Agent != nil {
 		r.Snippets = s.snippets(host, r.Clients[len(r.Clients)-1], r.URLs)
 	}
