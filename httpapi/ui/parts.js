@@ -46,11 +46,19 @@ export function ago(t) {
 export const since = (t) => t ? h('span', { class: 'since' }, clock(t), h('small', {}, ago(t))) : '';
 
 /**
+ * @param {string} text
+ * @param {RegExp} pattern its one group is shown as code
+ */
+function withCode(text, pattern) {
+  return text.split(pattern).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
+}
+
+/**
  * A remedy has its commands in backquotes.
  * @param {string} text
  */
 export function withCommands(text) {
-  return text.split(/`([^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
+  return withCode(text, /`([^`]+)`/);
 }
 
 /**
@@ -58,7 +66,7 @@ export function withCommands(text) {
  * @param {string} text
  */
 export function withKnownCommands(text) {
-  return text.split(/`((?:berth|docker) [^`]+)`/).map((piece, n) => n % 2 ? h('code', {}, piece) : piece);
+  return withCode(text, /`((?:berth|docker) [^`]+)`/);
 }
 
 export function copyable(text, shown) {
