@@ -25,7 +25,7 @@ func TestReach_ServicePageSaysHowToCallIt(t *testing.T) {
 
 	register("host-3", "192.0.2.3", "<b>admin", 8080)
 	register("host-3", "192.0.2.3", "web", 8081)
-	p.until(`!document.querySelector(".reach .url")`)
+	p.until(`[...document.querySelectorAll(".reach code")].map((e) => e.innerText).join() === "http://192.0.2.2:8080"`)
 	p.click("Details")
 	p.says("The instances have the ports 8080 and 8081")
 	p.says("On host-3 (192.0.2.3), web.service.lan.test:8080 reaches another service: <b>admin.")
