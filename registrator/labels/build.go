@@ -153,7 +153,7 @@ func (b *builder) excluded() (reason, detail string) {
 		return reasonOneOff, oneOffDetail
 	case b.podExcluded() != "":
 		return reasonPod, b.podExcluded()
-	case !b.filter.match(b.c):
+	case !b.filter.Match(b.c.forConstraint()):
 		return reasonConstraint, "the constraint " + b.opts.Constraint + " does not hold"
 	}
 	return "", ""

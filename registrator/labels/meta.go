@@ -9,6 +9,7 @@ import (
 	"berth"
 	"berth/internal/choice"
 	"berth/internal/text/plain"
+	"berth/registrator/internal/tagtemplate"
 )
 
 // Limits of Consul's API for service metadata.
@@ -194,7 +195,7 @@ func (b *builder) tags(p Port, vars variables) []string {
 	}
 	own := b.keys.value(p, "tags")
 	if own != "" && b.opts.AllowTagTemplates {
-		text, err := runTagTemplate(own, b.c.Inspect)
+		text, err := tagtemplate.RunUntrusted(own, b.c.Inspect)
 		if err != nil {
 			b.keys.reject("tags", own, err.Error())
 			own = ""

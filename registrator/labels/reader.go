@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/constraint"
 	"berth/registrator/internal/proxylabels"
+	"berth/registrator/internal/tagtemplate"
 )
 
 // Reader reads containers' settings by the rules of its Options. Its methods may be called from any goroutine.
 type Reader struct {
 	opts   Options
-	filter *constraint
-	tags   *tagTemplate
+	filter *constraint.Constraint
+	tags   *tagtemplate.Template
 }
 
 // NewReader reports all that is wrong with o, which has its defaults. httpGet fetches a URL for templates in o.Tags;
@@ -26,14 +28,14 @@ func NewReader(o Options, httpGet func(url string) []byte) (*Reader, error) {
 	if err := o.Complete(); err != nil {
 		return nil, err
 	}
-	filter, err := parseConstraint(o.Constraint)
+	filter, err := constraint.Parse(o.Constraint)
 	if err != nil {
 		return nil, fmt.Errorf("constraint: %w", err)
 	}
 	if !o.AllowTemplateHTTP {
-		httpGet = noHTTP
+		httpGet = nil
 	}
-	tags, err := newTagTemplate(o.Tags, httpGet)
+	tags, err := tagtemplate.Parse(o.Tags, httpGet)
 	if err != nil {
 		return nil, fmt.Errorf("tags: %w", err)
 	}
@@ -42,10 +44,14 @@ func NewReader(o Options, httpGet func(url string) []byte) (*Reader, error) {
 
 // Tags runs the template of Options.Tags on the engine's inspect object of a container. It may wait for the network:
 // the result belongs into Container.Tags.
-func (r *Reader) Tags(inspect any) (string, error) { return r.tags.run(inspect) }
+func (r *Reader) Tags(inspect any) (string, error) { return r.tags.Run(inspect) }
 
 // Admits reports whether Options.Constraint holds for c.
-func (r *Reader) Admits(c *Container) bool { return r.filter.match(c) }
+func (r *Reader) Admits(c *Container) bool { return r.filter.Match(c.forConstraint()) }
+
+func (c *Container) forConstraint() constraint.Container {
+	return constraint.Container{Name: c.Name, Image: c.Image, Labels: c.Labels}
+}
 
 // Result is what a container's settings, ports and addresses come to.
 type Result struct {
@@ -134,7 +140,7 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 type builder struct {
 	locator
 	oneOff
-	filter *constraint
+	filter *constraint.Constraint
 	out    Result
 	labels labelTags
 	checkN int  // number of checks so far

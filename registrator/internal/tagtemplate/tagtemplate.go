@@ -1,4 +1,6 @@
-package labels
+// Package tagtemplate runs the Go templates in tags, with the functions of gliderlabs/registrator. A container can
+// supply a template, so every function has a limit on its result.
+package tagtemplate
 
 import (
 	"bytes"
@@ -15,39 +17,39 @@ import (
 
 const templateBytes = 64 << 10
 
-// tagTemplate is the option -tags: a plain list, or a template run on the engine's inspect
-// object of each container.
-type tagTemplate struct {
+// Template is the option -tags: a plain list, or a template run on the engine's inspect object of each container.
+type Template struct {
 	text string
 	t    *template.Template
 }
 
-// newTagTemplate parses text; plain text needs no template.
-func newTagTemplate(text string, httpGet func(url string) []byte) (*tagTemplate, error) {
+// Parse parses text, unless it is plain. httpGet fetches a URL for the template. If it is nil, every URL is empty.
+func Parse(text string, httpGet func(url string) []byte) (*Template, error) {
 	if !strings.Contains(text, "{{") {
-		return &tagTemplate{text: text}, nil
+		return &Template{text: text}, nil
+	}
+	if httpGet == nil {
+		httpGet = func(string) []byte { return nil }
 	}
 	t, err := template.New("tags").Funcs(templateFuncs(httpGet)).Parse(text)
 	if err != nil {
 		return nil, err
 	}
-	return &tagTemplate{text: text, t: t}, nil
+	return &Template{text: text, t: t}, nil
 }
 
-// noHTTP is httpGet where templates may not fetch anything.
-func noHTTP(string) []byte { return nil }
-
-func (t *tagTemplate) run(dot any) (string, error) {
+// Run returns the tags for the inspect object dot.
+func (t *Template) Run(dot any) (string, error) {
 	if t.t == nil {
 		return t.text, nil
 	}
 	return execTemplate(t.t, dot)
 }
 
-// runTagTemplate runs a container's own tags as a template. Loops, templates that call one another and httpGet are not
+// RunUntrusted runs a container's own tags as a template. Loops, templates that call one another and httpGet are not
 // allowed, so that it ends soon.
-func runTagTemplate(text string, dot any) (string, error) {
-	t, err := newTagTemplate(text, noHTTP)
+func RunUntrusted(text string, dot any) (string, error) {
+	t, err := Parse(text, nil)
 	if err != nil {
 		return "", err
 	}
@@ -58,7 +60,7 @@ func runTagTemplate(text string, dot any) (string, error) {
 			}
 		}
 	}
-	return t.run(dot)
+	return t.Run(dot)
 }
 
 // hasNoLoops reports whether nothing below n is repeated.

@@ -1,12 +1,4 @@
-package labels
-
-import (
-	"fmt"
-	"path"
-	"strings"
-)
-
-// constraint decides which containers are registered. Its language:
+// Package constraint has the language of the option constraint, which decides which containers are registered:
 //
 //	expr := and { "||" and } ; and := not { "&&" not } ; not := "!" not | "(" expr ")" | term
 //	term := subject ( "=" | "!=" | "~" ) value | label(key)
@@ -14,37 +6,55 @@ import (
 //
 // "~" matches a glob; label(key) alone asks whether the container has the label. Values end at a blank
 // or operator unless quoted by ' " or `.
-type constraint struct {
-	eval func(*Container) bool
+package constraint
+
+import (
+	"fmt"
+	"path"
+	"strings"
+)
+
+// Container is what a constraint can ask about.
+type Container struct {
+	Name, Image string
+	Labels      map[string]string
 }
 
-// match reports whether the constraint holds for in. A nil constraint always holds.
-func (c *constraint) match(in *Container) bool { return c == nil || c.eval(in) }
+// Constraint is a parsed expression.
+type Constraint struct {
+	eval func(Container) bool
+}
 
-func parseConstraint(s string) (*constraint, error) {
+// Match reports whether the constraint holds for in. A nil Constraint always holds.
+func (c *Constraint) Match(in Container) bool { return c == nil || c.eval(in) }
+
+// Parse returns nil for an empty expression. An error quotes the place at which it was found.
+func Parse(s string) (*Constraint, error) {
 	if strings.TrimSpace(s) == "" {
 		return nil, nil
 	}
-	p := &constraintParser{rest: s}
+	p := &parser{rest: s}
 	eval, err := p.or(0)
 	if err != nil {
-		return nil, fmt.Errorf("%w at %q", err, cut(p.rest, 40))
+		return nil, fmt.Errorf("%w at %q", err, p.place())
 	}
 	if p.space(); p.rest != "" {
-		return nil, fmt.Errorf("unexpected text at %q", cut(p.rest, 40))
+		return nil, fmt.Errorf("unexpected text at %q", p.place())
 	}
-	return &constraint{eval}, nil
+	return &Constraint{eval}, nil
 }
 
-type constraintParser struct{ rest string }
+type parser struct{ rest string }
 
-type predicate = func(*Container) bool
+type predicate = func(Container) bool
 
-const constraintDepth = 100
+const maxDepth = 100
 
-func (p *constraintParser) space() { p.rest = strings.TrimLeft(p.rest, " \t\n") }
+func (p *parser) place() string { return p.rest[:min(len(p.rest), 40)] }
 
-func (p *constraintParser) eat(tok string) bool {
+func (p *parser) space() { p.rest = strings.TrimLeft(p.rest, " \t\n") }
+
+func (p *parser) eat(tok string) bool {
 	p.space()
 	rest, ok := strings.CutPrefix(p.rest, tok)
 	if ok {
@@ -53,37 +63,37 @@ func (p *constraintParser) eat(tok string) bool {
 	return ok
 }
 
-func (p *constraintParser) or(depth int) (predicate, error) {
+func (p *parser) or(depth int) (predicate, error) {
 	return p.chain(depth, "||", p.and, func(a, b bool) bool { return a || b })
 }
 
-func (p *constraintParser) and(depth int) (predicate, error) {
+func (p *parser) and(depth int) (predicate, error) {
 	return p.chain(depth, "&&", p.not, func(a, b bool) bool { return a && b })
 }
 
 // chain parses operands with the operator op between them.
-func (p *constraintParser) chain(depth int, op string, operand func(int) (predicate, error), join func(a, b bool) bool) (predicate, error) {
+func (p *parser) chain(depth int, op string, operand func(int) (predicate, error), join func(a, b bool) bool) (predicate, error) {
 	left, err := operand(depth)
 	for err == nil && p.eat(op) {
 		var right predicate
 		a := left
 		if right, err = operand(depth); err == nil {
-			left = func(c *Container) bool { return join(a(c), right(c)) }
+			left = func(c Container) bool { return join(a(c), right(c)) }
 		}
 	}
 	return left, err
 }
 
-func (p *constraintParser) not(depth int) (predicate, error) {
-	if depth > constraintDepth {
-		return nil, fmt.Errorf("nested too deeply: the limit is %d levels", constraintDepth)
+func (p *parser) not(depth int) (predicate, error) {
+	if depth > maxDepth {
+		return nil, fmt.Errorf("nested too deeply: the limit is %d levels", maxDepth)
 	}
 	if p.eat("!") {
 		x, err := p.not(depth + 1)
 		if err != nil {
 			return nil, err
 		}
-		return func(c *Container) bool { return !x(c) }, nil
+		return func(c Container) bool { return !x(c) }, nil
 	}
 	if p.eat("(") {
 		x, err := p.or(depth + 1)
@@ -95,9 +105,9 @@ func (p *constraintParser) not(depth int) (predicate, error) {
 	return p.term()
 }
 
-func (p *constraintParser) term() (predicate, error) {
+func (p *parser) term() (predicate, error) {
 	p.space()
-	var subject func(*Container) (string, bool)
+	var subject func(Container) (string, bool)
 	label := false
 	switch {
 	case p.eat("label("):
@@ -107,11 +117,11 @@ func (p *constraintParser) term() (predicate, error) {
 		}
 		p.rest, label = rest, true
 		key = strings.Trim(strings.TrimSpace(key), "'\"`")
-		subject = func(c *Container) (string, bool) { v, ok := c.Labels[key]; return v, ok }
+		subject = func(c Container) (string, bool) { v, ok := c.Labels[key]; return v, ok }
 	case p.eat("image"):
-		subject = func(c *Container) (string, bool) { return c.Image, true }
+		subject = func(c Container) (string, bool) { return c.Image, true }
 	case p.eat("name"):
-		subject = func(c *Container) (string, bool) { return c.Name, true }
+		subject = func(c Container) (string, bool) { return c.Name, true }
 	default:
 		return nil, fmt.Errorf("want label(key), image or name")
 	}
@@ -123,24 +133,24 @@ func (p *constraintParser) term() (predicate, error) {
 	if !label {
 		return nil, fmt.Errorf("want =, != or ~")
 	}
-	return func(c *Container) bool { _, ok := subject(c); return ok }, nil
+	return func(c Container) bool { _, ok := subject(c); return ok }, nil
 }
 
-func (p *constraintParser) compare(subject func(*Container) (string, bool), op string) (predicate, error) {
+func (p *parser) compare(subject func(Container) (string, bool), op string) (predicate, error) {
 	want, err := p.value()
 	if err != nil {
 		return nil, err
 	}
 	switch op {
 	case "!=":
-		return func(c *Container) bool { v, _ := subject(c); return v != want }, nil
+		return func(c Container) bool { v, _ := subject(c); return v != want }, nil
 	case "~":
 		if _, err := path.Match(want, ""); err != nil {
 			return nil, fmt.Errorf("pattern %q: %w", want, err)
 		}
-		return func(c *Container) bool { v, ok := subject(c); return ok && glob(want, v) }, nil
+		return func(c Container) bool { v, ok := subject(c); return ok && glob(want, v) }, nil
 	}
-	return func(c *Container) bool { v, ok := subject(c); return ok && v == want }, nil
+	return func(c Container) bool { v, ok := subject(c); return ok && v == want }, nil
 }
 
 // glob matches as path.Match does, except that * passes slashes, which images are full of.
@@ -150,7 +160,7 @@ func glob(pattern, s string) bool {
 	return err == nil && ok
 }
 
-func (p *constraintParser) value() (string, error) {
+func (p *parser) value() (string, error) {
 	p.space()
 	if p.rest == "" {
 		return "", nil
