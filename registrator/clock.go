@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth/internal/host/boot"
+	"berth/registrator/internal/process"
 )
 
 const (
@@ -58,7 +59,7 @@ func (c *engineClock) inFuture(stamp time.Time) bool {
 func (c *engineClock) started(stamp time.Time, pid int, id string) time.Time {
 	t := c.steady(stamp)
 	start, ok := boot.ProcessStart(fmt.Sprint("/proc/", pid))
-	if age := boot.Uptime() - start; ok && inCgroup(pid, id) && (time.Since(t)-age).Abs() > time.Minute {
+	if age := boot.Uptime() - start; ok && process.InCgroup(pid, id) && (time.Since(t)-age).Abs() > time.Minute {
 		return time.Now().Add(-age)
 	}
 	return t

@@ -17,6 +17,7 @@ import (
 	"berth/internal/problems"
 	"berth/internal/text/plain"
 	"berth/registrator/internal/lostaddr"
+	"berth/registrator/internal/process"
 	"berth/registrator/labels"
 )
 
@@ -93,7 +94,7 @@ func (s *state) sharesHost(p *running) bool {
 	if self := s.info.self; self != nil {
 		return self.Mode == "host" && !s.info.rootless
 	}
-	return p.exit != nil || inCgroup(p.c.state.pid, p.c.ID) // kernels before 5.10 cannot watch the process
+	return p.exit != nil || process.InCgroup(p.c.state.pid, p.c.ID) // kernels before 5.10 cannot watch the process
 }
 
 // lostOutput says that the instance's address is lost, or returns "". Until the address has been examined, the verdict in

@@ -14,6 +14,7 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/host/boot"
 	"berth/internal/problems"
+	"berth/registrator/internal/process"
 )
 
 const saveEvery = time.Second
@@ -31,7 +32,7 @@ type owned struct {
 	Bridges  *berth.Bridges            `json:",omitempty"`
 	Projects map[string]*projectMember `json:",omitempty"` // by container ID
 
-	Init   string    `json:",omitempty"` // see initName; 0.4.0 ignores it
+	Init   string    `json:",omitempty"` // see process.InitName; 0.4.0 ignores it
 	Booted time.Time `json:",omitzero"`  // by the same clock as Crashes; 0.5.0 ignores it
 }
 
@@ -169,7 +170,7 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 // owned returns what is to be saved.
 func (r *Registrator) owned() owned {
 	f := owned{Version: datadir.Docker.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
-	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), initName()
+	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), process.InitName()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()

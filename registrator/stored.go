@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/internal/proxied"
+	"berth/registrator/internal/process"
 	"berth/registrator/internal/proxylabels"
 )
 
@@ -62,7 +63,7 @@ func (rec *record) worthSaving() bool {
 
 // restore makes the records of the containers in docker.json. Those whose process has ended are critical from the start.
 func (s *state) restore(f *owned) {
-	samePIDs := f.Init == initName()
+	samePIDs := f.Init == process.InitName()
 	for id, c := range f.Containers {
 		p := &unseen{clues: c.clues, saved: c.Services}
 		if !samePIDs {
@@ -112,7 +113,7 @@ func (s *state) watchUnseen() {
 // findEnded looks for those processes of docker.json that are not watched.
 func (s *state) findEnded() {
 	for id, rec := range s.records {
-		if p, ok := rec.phase.(*unseen); ok && !p.ended && p.exit == nil && hasEnded(p.PID, id) {
+		if p, ok := rec.phase.(*unseen); ok && !p.ended && p.exit == nil && process.HasEnded(p.PID, id) {
 			s.endUnseen(rec, p, time.Now())
 		}
 	}

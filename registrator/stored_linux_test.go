@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/testkit/testutil"
+	"berth/registrator/internal/process"
 )
 
 func TestStored_ProcessIsWatched(t *testing.T) {
@@ -17,14 +18,14 @@ func TestStored_ProcessIsWatched(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "sleep", "600")
 	testutil.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
-	f := openExit(cmd.Process.Pid, id)
+	f := process.Open(cmd.Process.Pid, id)
 	if f == nil {
 		t.Skip("this kernel has no pidfd")
 	}
 	testutil.NoError(t, f.Close())
 	start := func() *state {
 		s := newState(&shared{log: slog.New(slog.DiscardHandler), dirty: newDirtySet()})
-		s.restore(&owned{Init: initName(), Containers: map[string]ownedContainer{
+		s.restore(&owned{Init: process.InitName(), Containers: map[string]ownedContainer{
 			id: {Services: []berth.ServiceDefinition{{ID: "web"}}, clues: clues{PID: cmd.Process.Pid}},
 		}})
 		s.watchUnseen()

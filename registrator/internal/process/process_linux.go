@@ -1,6 +1,6 @@
 //go:build !portable
 
-package registrator
+package process
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openExit returns a file that becomes readable when process pid ends; nil where that is not possible. The cgroup of the
+// Open returns a file that becomes readable when process pid ends; nil where that is not possible. The cgroup of the
 // process must contain the container's id: an agent with other process IDs than the engine would watch another process.
-func openExit(pid int, id string) *os.File {
+func Open(pid int, id string) *os.File {
 	if pid <= 0 {
 		return nil
 	}
@@ -21,15 +21,15 @@ func openExit(pid int, id string) *os.File {
 	if err != nil {
 		return nil
 	}
-	if !inCgroup(pid, id) || exited(uintptr(fd)) { // read after the file was opened: now pid cannot belong to a new process
+	if !InCgroup(pid, id) || exited(uintptr(fd)) { // read after the file was opened: now pid cannot belong to a new process
 		_ = unix.Close(fd)
 		return nil
 	}
 	return os.NewFile(uintptr(fd), "pidfd")
 }
 
-// hasEnded reports whether a process that openExit has once accepted is certainly gone.
-func hasEnded(pid int, id string) bool {
+// HasEnded reports whether a process that Open has once accepted is certainly gone.
+func HasEnded(pid int, id string) bool {
 	if pid <= 0 {
 		return false
 	}
@@ -47,8 +47,8 @@ func hasEnded(pid int, id string) bool {
 	return !bytes.Contains(group, []byte(id))
 }
 
-// waitExit returns true when the process behind f has ended, false when f was closed.
-func waitExit(f *os.File) bool {
+// Wait returns true when the process behind f has ended, false when f was closed.
+func Wait(f *os.File) bool {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return false

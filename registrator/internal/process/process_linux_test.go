@@ -1,35 +1,33 @@
-package registrator
+//go:build !portable
+
+package process
 
 import (
 	"os"
 	"os/exec"
-	"runtime"
 	"testing"
 	"time"
 )
 
 func TestExitIsSeenAtOnce(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux has pidfds")
-	}
 	cmd := exec.Command("sleep", "600")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	defer cmd.Wait() // it is killed
 	defer cmd.Process.Kill()
-	if f := openExit(cmd.Process.Pid, "another container's"); f != nil {
+	if f := Open(cmd.Process.Pid, "another container's"); f != nil {
 		t.Fatal("a process that is not the container's is watched")
 	}
 	var files []*os.File
 	ended := make(chan bool, 2)
 	for range 2 {
-		f := openExit(cmd.Process.Pid, "")
+		f := Open(cmd.Process.Pid, "")
 		if f == nil {
 			t.Skip("this kernel has no pidfd")
 		}
 		files = append(files, f)
-		go func() { ended <- waitExit(f) }()
+		go func() { ended <- Wait(f) }()
 	}
 	files[0].Close()
 	if <-ended {
@@ -50,7 +48,7 @@ func TestExitIsSeenAtOnce(t *testing.T) {
 		t.Error("the end is not seen")
 	}
 	files[1].Close()
-	if f := openExit(-1, ""); f != nil {
+	if f := Open(-1, ""); f != nil {
 		t.Error("no process is watched")
 	}
 }
