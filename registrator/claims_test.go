@@ -10,7 +10,7 @@ import (
 
 // web is a running container whose port 80/tcp is published at a port of the host; keys are labels as "key=value".
 func web(name string, hostPort int, keys ...string) *inspected {
-	c := &inspected{state: containerState{running: true, started: time.Unix(1, 0)}, stopTimeout: -1}
+	c := &inspected{state: containerState{running: true, started: time.Unix(1, 0)}}
 	c.ID, c.Name, c.Image, c.Started = name+strings.Repeat("0", 64-len(name)), name, name, "T"
 	c.Ports = map[labels.Port][]labels.Socket{{Number: 80, Proto: "tcp"}: {{Port: labels.Port{Number: hostPort, Proto: "tcp"}}}}
 	c.Labels = map[string]string{}
@@ -67,13 +67,5 @@ func TestHostile_CheckIDsDoNotMeet(t *testing.T) {
 	}
 	if seen["service:host:victim:80:2"] != "host:victim:80" {
 		t.Errorf("checks: %v", seen)
-	}
-}
-
-// The attributes of an event contain the labels: a label must not pass for an attribute.
-func TestHostile_LabelsAsEventAttributes(t *testing.T) {
-	c := web("c", 1000, "exitCode=0", "signal=9")
-	if !c.shadows("exitCode") || !c.shadows("signal") || c.shadows("other") {
-		t.Error("labels named like attributes go unnoticed")
 	}
 }

@@ -160,3 +160,15 @@ func (c *Config) nodeAddresses() (v4, v6 netip.Addr) {
 	}
 	return v4.Unmap(), v6
 }
+
+// Clients returns a function that makes clients for the engine of cfg, for other parts of the agent. A client connects
+// when it is used.
+func Clients(cfg Config) func() (*rawClient, error) {
+	cfg.connect()
+	cfg.Dial = nil // it is for the Registrator's own connections
+	return func() (*rawClient, error) { return newRawClient(cfg.engineOptions()) }
+}
+
+func (c *Config) engineOptions() engineOptions {
+	return engineOptions{Host: c.Engine, TLS: tlsFiles(c.EngineTLS), Getenv: c.Getenv, Dial: c.Dial}
+}

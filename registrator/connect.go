@@ -1,7 +1,6 @@
 package registrator
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"os"
-	"strings"
 	"syscall"
 	"time"
 
@@ -22,12 +19,8 @@ import (
 )
 
 const (
-	connectTimeout  = 10 * time.Second // ping, version and info together
-	headersTimeout  = 5 * time.Second  // some engines send no header before the first event
-	listTimeout     = 15 * time.Second
-	inspectTimeout  = 5 * time.Second
+	headersTimeout  = 5 * time.Second // some engines send no header before the first event
 	pingEvery       = 10 * time.Second
-	pingTimeout     = 3 * time.Second
 	sinceOverlap    = 2 * time.Second
 	longStream      = time.Minute // a stream cut after this long is a proxy's habit
 	stableStream    = 30 * time.Second
@@ -48,7 +41,7 @@ type watcher struct {
 	sawStopped  bool      // findFailedStarts is done
 	workedUntil time.Time // the end of the last connection that listed the containers and did not fail at once
 	outage      logs.Outage
-	failing     *cache[time.Time] // of the last client, since a server error in the handshake ends its connection
+	connector   connector
 }
 
 // Messages from the watcher to the loop.
@@ -60,7 +53,7 @@ type (
 	}
 	disconnected struct{ err error }
 	listResult   struct{ list []listed }
-	allStatuses  map[string]string // by container ID, as `docker ps -a` shows them
+	allStatuses  map[string]Summary // by container ID
 )
 
 // connectLoop connects to the engine again and again until ctx ends.
@@ -69,10 +62,7 @@ func (w *watcher) connectLoop(ctx context.Context) error {
 	var lastText string
 	for {
 		began := time.Now()
-		eng, err := w.connection(ctx)
-		if eng != nil {
-			eng.close()
-		}
+		err := w.connection(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -132,38 +122,13 @@ func endOfStream(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// remedy says what the operator can do about err; "" when that is not known.
-func remedy(err error) string {
-	text := err.Error()
-	switch {
-	case errors.Is(err, fs.ErrPermission) || strings.Contains(text, "permission denied"):
-		return "run the agent in the group that owns the socket (docker) or as root"
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "start dockerd"
-	case errors.Is(err, os.ErrNotExist) || strings.Contains(text, "Cannot connect") || strings.Contains(text, "no such file"):
-		return "start dockerd, or name its endpoint by DOCKER_HOST; in a container, mount its folder: " +
-			dockerapi.SocketMount
-	case strings.Contains(text, "403") || strings.Contains(text, "Forbidden"):
-		return "allow EVENTS, PING, VERSION, INFO, CONTAINERS and NETWORKS in the socket proxy"
-	}
-	return ""
-}
-
 // connection connects to the engine, and follows it until the connection ends.
-func (w *watcher) connection(ctx context.Context) (*engine, error) {
-	ep, err := findEngine(&w.cfg)
+func (w *watcher) connection(ctx context.Context) error {
+	eng, info, err := w.connector.Connect(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	eng, err := newEngine(ep, w.cfg.Dial, w.cfg.Tags != "" || w.cfg.AllowTagTemplates)
-	if err != nil {
-		return nil, err
-	}
-	eng.clock = &w.clock
-	info, err := w.handshake(ctx, eng, ep)
-	if err != nil {
-		return eng, err
-	}
+	defer eng.close()
 	g, cctx := errgroup.WithContext(ctx)
 	ready := make(chan struct{})
 	since := w.since(info)
@@ -182,65 +147,7 @@ func (w *watcher) connection(ctx context.Context) (*engine, error) {
 	} else {
 		g.Go(func() error { return w.findFailedStarts(cctx, eng) })
 	}
-	err = g.Wait()
-	return eng, err
-}
-
-// handshake negotiates the API version and asks for the ID and version of the engine.
-func (w *watcher) handshake(ctx context.Context, eng *engine, ep engineEndpoint) (engineInfo, error) {
-	hctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	if err := eng.negotiate(hctx); err != nil {
-		w.failing = nil
-		err = fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, w.dialError(ctx, ep, err))
-		if ep.from == fromDefault {
-			err = fmt.Errorf("%w: %w", errNoSocket, err)
-		}
-		return engineInfo{}, err
-	}
-	w.failing = cmp.Or(w.failing, eng.failing)
-	eng.failing = w.failing
-	info, err := eng.info(hctx)
-	if err != nil {
-		return info, fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, err)
-	}
-	info.self = eng.inspectSelf(ctx, w.cfg.Container)
-	return info, nil
-}
-
-// dialError finds the reason behind the "Cannot connect" of Docker's library.
-func (w *watcher) dialError(ctx context.Context, ep engineEndpoint, err error) error {
-	path, isUnix := strings.CutPrefix(ep.host, "unix://")
-	if !isUnix || w.cfg.Dial != nil || ctx.Err() != nil {
-		return err
-	}
-	if derr := dialUnix(path); derr != nil {
-		return derr
-	}
-	return err
-}
-
-// dialUnix returns why a Unix socket cannot be used.
-func dialUnix(path string) error {
-	// A file that has a path and no link is a bind mount whose source was deleted.
-	var file syscall.Stat_t
-	if syscall.Stat(path, &file) == nil && file.Nlink == 0 {
-		return dockerapi.ErrStaleSocket
-	}
-	syscall.ForkLock.RLock() // macOS has no SOCK_CLOEXEC
-	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
-	if err == nil {
-		syscall.CloseOnExec(fd)
-	}
-	syscall.ForkLock.RUnlock()
-	if err != nil {
-		return err
-	}
-	defer syscall.Close(fd)
-	if err := syscall.Connect(fd, &syscall.SockaddrUnix{Name: path}); err != nil {
-		return &os.PathError{Op: "connect", Path: path, Err: err}
-	}
-	return nil
+	return g.Wait()
 }
 
 // since is the time from which events are asked for, by the engine's clock: a little before now or before the last event,
@@ -276,8 +183,8 @@ func watchdog(ctx context.Context, eng *engine, since time.Time) error {
 		if err != nil {
 			return fmt.Errorf("two pings failed: %w", err)
 		}
-		if eng.podman.Load() && eng.clock.stamp(time.Now()).Before(since) {
-			return errReconnect // the clock was set back, and Podman applies since to new events too
+		if eng.WithholdsEvents(since) {
+			return errReconnect
 		}
 	}
 }
@@ -287,7 +194,7 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 	if backoff.SleepOr(ctx, headersTimeout, ready) != nil {
 		return nil
 	}
-	list, err := w.list(ctx, eng)
+	list, err := eng.list(ctx)
 	if err != nil {
 		return fmt.Errorf("first list: %w", err)
 	}
@@ -308,7 +215,7 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 		case <-w.relist:
 		case <-resync:
 		}
-		list, err := w.list(ctx, eng)
+		list, err := eng.list(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -322,12 +229,6 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 			w.send(ctx, listResult{list})
 		}
 	}
-}
-
-func (w *watcher) list(ctx context.Context, eng *engine) ([]listed, error) {
-	lctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	return eng.list(lctx)
 }
 
 // send hands m to the loop unless ctx ends first.

@@ -71,7 +71,7 @@ func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 func (rec *record) askedToStop(c *inspected, at time.Time) bool {
 	e := &rec.ending
 	return !e.stopped.Before(at) || slices.ContainsFunc(e.kills, func(ev *event) bool {
-		hold := c.holdAfter(signalNumber(ev.attrs["signal"]))
+		hold := c.holdAfter(ev.Signal())
 		earlierRun := ev.at.Before(c.state.started) && c.state.started.Before(at)
 		return hold > 0 && !earlierRun && ev.at.Sub(at) < eventSlack && at.Sub(ev.at) < hold
 	})
@@ -135,7 +135,7 @@ func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) 
 	case ev != nil:
 		e.die, end.at = nil, ev.at
 		end.witnessed = !ev.podman // Podman has no event for a stop signal
-		if code, ok := ev.exitCode(); ok && !c.shadows("exitCode", "containerExitCode") {
+		if code, ok := ev.ExitCode(c); ok {
 			end.code = code
 		}
 	case !finished.After(c.state.started): // the code is of an earlier run, as while Podman stops it
@@ -320,4 +320,13 @@ func (r *Registrator) DismissCrash(containerID string) {
 		return
 	}
 	s.closeCrash(containerID)
+}
+
+// convertSaved converts a time of a crash in docker.json.
+func (s *state) convertSaved(stamp time.Time) time.Time {
+	t, thisBoot := s.clock.Saved(stamp, s.booted)
+	if !thisBoot {
+		s.dates[t] = stamp
+	}
+	return t
 }

@@ -1,7 +1,6 @@
 package registrator
 
 import (
-	"strconv"
 	"strings"
 	"time"
 )
@@ -59,46 +58,24 @@ func (w *watcher) observeContainer(ev event, now time.Time) {
 		m.fast = !ev.podman // Podman sends one per probe
 	case "die", "died":
 		ev.action = "die"
-		m.fast, m.acts = true, []event{trim(ev)}
+		m.fast, m.acts = true, []event{ev.Brief()}
 	case "destroy", "remove":
 		ev.action = "destroy"
-		m.fast, m.acts = true, []event{trim(ev)}
+		m.fast, m.acts = true, []event{ev.Brief()}
 	case "create":
 		m = change{created: true}
 	case "oom", "stop":
-		m.acts = []event{trim(ev)}
+		m.acts = []event{ev.Brief()}
 	case "pause":
-		m.fast, m.acts = true, []event{trim(ev)}
+		m.fast, m.acts = true, []event{ev.Brief()}
 	case "kill":
 		// Only some signals stop the container; see stopSignal.
-		m = change{fromEvent: true, fast: true, acts: []event{trim(ev)}}
+		m = change{fromEvent: true, fast: true, acts: []event{ev.Brief()}}
 	}
 	if w.clock.inFuture(time.Unix(0, ev.stamp)) { // the engine repeats such events at each connection
 		m.acts = nil
 	}
 	w.dirty.add(ev.id, m, now)
-}
-
-// trim removes the attributes that are not needed, all labels of the container among them.
-func trim(ev event) event {
-	attrs := map[string]string{}
-	for _, k := range []string{"signal", "exitCode", "containerExitCode"} {
-		if v, ok := ev.attrs[k]; ok {
-			attrs[k] = v
-		}
-	}
-	ev.attrs = attrs
-	return ev
-}
-
-// exitCode reads the exit code of a die event. Podman has another name for the attribute.
-func (ev *event) exitCode() (int, bool) {
-	for _, k := range []string{"exitCode", "containerExitCode"} {
-		if n, err := strconv.Atoi(ev.attrs[k]); err == nil {
-			return n, true
-		}
-	}
-	return 0, false
 }
 
 // seenEvents remembers the last events that had an effect, so that a repeated one has none.

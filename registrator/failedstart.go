@@ -2,7 +2,6 @@ package registrator
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -41,13 +40,11 @@ func (s *state) compareDormant(statuses allStatuses, now time.Time) {
 	samples := 16 // the order of the map is random, so each has its turn
 	for id, rec := range s.records {
 		status, exists := statuses[id]
-		var code int
-		_, err := fmt.Sscanf(status, "Exited (%d)", &code)
 		switch {
 		case !rec.dormant(now):
-		case !exists || err == nil && code != rec.last.state.exitCode:
+		case !exists || status.Exited && status.ExitCode != rec.last.state.exitCode:
 			s.enqueue(id)
-		case code != 0 && len(rec.defs)+len(rec.lastDefs) > 0 && samples > 0:
+		case status.ExitCode != 0 && len(rec.defs)+len(rec.lastDefs) > 0 && samples > 0:
 			samples--
 			s.enqueue(id)
 		}
@@ -110,7 +107,7 @@ func (s *state) hasSuccessor(crash *problems.Crash) bool {
 // while berth was away, as at a boot. A starting engine answers only after it has tried them all.
 func (w *watcher) findFailedStarts(ctx context.Context, eng *engine) error {
 	for !w.sawStopped {
-		err := eachFailedRestart(ctx, eng, func(id string) {
+		err := eng.EachFailedRestart(ctx, func(id string) {
 			w.dirty.add(id, change{inspect: true, evenUnknown: true}, time.Now())
 		})
 		if err == nil {
@@ -123,20 +120,4 @@ func (w *watcher) findFailedStarts(ctx context.Context, eng *engine) error {
 		}
 	}
 	return nil
-}
-
-func eachFailedRestart(ctx context.Context, eng *engine, found func(id string)) error {
-	listing, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	ids, err := eng.listExited(listing)
-	for _, id := range ids {
-		c, failure := inspectWithin(ctx, eng, id)
-		switch {
-		case failure == nil && c.hasRestartPolicy && c.state.startError != "":
-			found(id)
-		case unanswered(ctx, failure): // an error for one container is no reason to read all again
-			return failure
-		}
-	}
-	return err
 }

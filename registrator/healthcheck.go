@@ -20,9 +20,6 @@ const (
 
 const (
 	healthOutputBytes = 4096
-	healthRetries     = 3                // Docker's default
-	healthInterval    = 30 * time.Second // likewise
-	healthLogSize     = 5                // the probes that Docker shows
 	healthPoll        = 5 * time.Second
 )
 

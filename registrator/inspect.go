@@ -85,14 +85,14 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 			res = result{err: fmt.Errorf("reading the container failed: %v", p)}
 		}
 	}()
-	c, err := inspectWithin(ctx, eng, id)
+	c, err := eng.Inspect(ctx, id)
 	if err != nil {
 		return result{err: err}
 	}
 	if err := eng.addSiblings(ctx, c); err != nil {
 		return result{err: err}
 	}
-	r.locked(func() { r.state.convertTimes(c) })
+	r.convertTimes(c)
 	res.c = c
 	c.Tags, c.TagsErr = r.labels.Tags(c.Inspect)
 	if !r.cfg.AllowTagTemplates {
@@ -105,7 +105,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 		if !shared {
 			return res
 		}
-		next, err := inspectWithin(ctx, eng, ref)
+		next, err := eng.Inspect(ctx, ref)
 		switch {
 		case errors.Is(err, errGone):
 			res.trouble = problems.NetworkOwner + labels.ShortID(ref) + " is gone"
@@ -116,7 +116,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 			res.trouble = "the containers use the networks of one another in a circle"
 			return res
 		}
-		r.locked(func() { r.state.convertTimes(next) })
+		r.convertTimes(next)
 		met[next.ID] = true
 		res.owner, res.chain = next, append(res.chain, next.ID)
 		if res.trouble == "" {
@@ -126,6 +126,16 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 	}
 	res.trouble = fmt.Sprintf("network owners are nested deeper than %d", ownerDepth)
 	return res
+}
+
+func (r *Registrator) convertTimes(c *inspected) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var last *inspected
+	if rec := r.state.records[c.ID]; rec != nil {
+		last = rec.last
+	}
+	r.clock.Convert(c, last)
 }
 
 // newLifetime describes the run that an inspect shows. last is the one before it, or nil.
@@ -156,12 +166,6 @@ func ownerTrouble(c, owner *inspected) string {
 		return problems.NetworkOwner + owner.Name + " has restarted, this container has not"
 	}
 	return ""
-}
-
-func inspectWithin(ctx context.Context, eng *engine, ref string) (*inspected, error) {
-	ictx, cancel := context.WithTimeout(ctx, inspectTimeout)
-	defer cancel()
-	return eng.inspect(ictx, ref)
 }
 
 // retryPause grows from 0.2 s to a minute.

@@ -46,7 +46,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 				continue
 			}
 			p.death = &death{seen: now, code: -1}
-			if code, ok := ev.exitCode(); ok && !p.c.shadows("exitCode", "containerExitCode") {
+			if code, ok := ev.ExitCode(p.c); ok {
 				p.death.code = code
 			}
 			// In the other modes, an unknown exit code would pass for a success.
@@ -65,17 +65,6 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		}
 	}
 	s.settle(rec, now)
-}
-
-// shadows reports whether the container has a label of one of these names. The attributes of an event contain the labels:
-// a label replaces the attribute of the same name.
-func (c *inspected) shadows(names ...string) bool {
-	for _, n := range names {
-		if _, ok := c.Labels[n]; ok {
-			return true
-		}
-	}
-	return false
 }
 
 // outdateInspects makes the loop ignore inspects that were sent before an event, so that they do not undo its effect.
@@ -280,25 +269,6 @@ func (s *state) awaitPorts(rec *record, c *inspected, now time.Time) bool {
 
 var portPauses = []time.Duration{100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second}
 
-// lacksPorts reports whether a port that is to be published has no binding.
-func (c *inspected) lacksPorts() bool {
-	if c.awaitsService() {
-		return true
-	}
-	if c.Mode == "host" || c.Mode == "none" || strings.HasPrefix(c.Mode, "container:") {
-		return false
-	}
-	if slices.ContainsFunc(c.Networks, labels.Network.Direct) {
-		return false // such networks bind no host ports
-	}
-	for p, want := range c.Wanted {
-		if len(want) > 0 && len(c.Ports[p]) == 0 {
-			return true
-		}
-	}
-	return false
-}
-
 // ended returns the run of a container that has ended. When that was before this agent started, the settings in rec.last
 // say what happens with its instances; without an inspect the options decide.
 func (s *state) ended(rec *record) *lifetime {
@@ -383,5 +353,17 @@ func (s *state) setChain(rec *record, chain []string) {
 			s.dependants[o] = map[string]bool{}
 		}
 		s.dependants[o][rec.id] = true
+	}
+}
+
+// inspectSiblings asks for an inspect of the containers that depend on one that has started.
+func (s *state) inspectSiblings(started *inspected) {
+	if started.pod == "" && started.ComposeLabel("service") == "" {
+		return
+	}
+	for id, rec := range s.records {
+		if rec.running() && rec.last.siblingOf(started) {
+			s.enqueue(id)
+		}
 	}
 }

@@ -137,7 +137,7 @@ func (m *projectMember) inOneOf(networks []string) bool {
 
 // learn takes note of an inspect, and reports whether docker.json has to be written.
 func (p *projects) learn(c *inspected) (changed bool) {
-	label := func(name string) string { return strings.ToLower(c.Labels[composePrefix+name]) }
+	label := func(name string) string { return strings.ToLower(c.ComposeLabel(name)) }
 	if label("project") == "" || label("service") == "" {
 		return false
 	}

@@ -48,7 +48,7 @@ type shared struct {
 	log       *slog.Logger
 	changes   flap.Log // of instances
 	labels    *labels.Reader
-	clock     engineClock
+	clock     *engineClock
 	stats     counters
 	addresses addressBook
 	dirty     *dirtySet
@@ -86,15 +86,15 @@ func New(cfg Config) (*Registrator, error) {
 	if cfg.DataDir, err = datadir.Resolve(cfg.DataDir, false); err != nil {
 		return nil, fmt.Errorf("registrator: %w", err)
 	}
-	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings,
+	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings, clock: newClock(),
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
 	sh.news, sh.newSocket = newTrigger(), newTrigger()
 	sh.addresses.changed = cfg.AddressChanged
 	sh.changes.Logger = sh.log
-	sh.clock.base = time.Now()
 	sh.loadTopology()
-	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any)}, results: make(chan result, inspectWorkers),
-		refresh: newTrigger(), prober: prober, state: newState(sh)}, nil
+	dial := connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: cfg.Tags != "" || cfg.AllowTagTemplates}
+	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: dial},
+		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh)}, nil
 }
 
 // Restore hands the instances in docker.json to the Sink, if there is such a file. Run begins with it, and reports its

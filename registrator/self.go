@@ -1,7 +1,6 @@
 package registrator
 
 import (
-	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -11,19 +10,6 @@ import (
 	hostsockets "berth/internal/host/sockets"
 	"berth/registrator/labels"
 )
-
-// inspectSelf returns the networking of the container that this process runs in, or nil if the engine does not show it.
-// A failure does not end the connection: followSelf gets the next inspect.
-func (e *engine) inspectSelf(ctx context.Context, id string) *labels.Networking {
-	if id == "" {
-		return nil
-	}
-	c, err := inspectWithin(ctx, e, id)
-	if err != nil {
-		return nil
-	}
-	return &c.Networking
-}
 
 // followSelf reads all settings again when berth's own container has joined or left a network.
 func (s *state) followSelf(c *inspected, now time.Time) {

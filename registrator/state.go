@@ -2,7 +2,6 @@ package registrator
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 
 	"berth/internal/problems"
@@ -144,16 +143,12 @@ func (s *state) applyChanges(now time.Time) time.Time {
 	}
 	for net := range networks {
 		for id, rec := range s.records {
-			if rec.last != nil && (rec.last.onNetwork(net) || rec.last.Labels[swarmServiceID] == net) {
+			if rec.last != nil && rec.last.DependsOn(net) {
 				s.enqueue(id)
 			}
 		}
 	}
 	return next
-}
-
-func (c *inspected) onNetwork(id string) bool {
-	return slices.ContainsFunc(c.Networks, func(n labels.Network) bool { return n.ID == id || n.Name == id })
 }
 
 // handle handles a message of the connection.

@@ -24,7 +24,7 @@ func TestStored_ProcessIsWatched(t *testing.T) {
 	}
 	testutil.NoError(t, f.Close())
 	start := func() *state {
-		s := newState(&shared{log: slog.New(slog.DiscardHandler), dirty: newDirtySet()})
+		s := newState(&shared{log: slog.New(slog.DiscardHandler), dirty: newDirtySet(), clock: newClock()})
 		s.restore(&owned{Init: process.InitName(), Containers: map[string]ownedContainer{
 			id: {Services: []berth.ServiceDefinition{{ID: "web"}}, clues: clues{PID: cmd.Process.Pid}},
 		}})
@@ -39,17 +39,4 @@ func TestStored_ProcessIsWatched(t *testing.T) {
 	s.applyChanges(time.Now())
 	testutil.Equal(t, s.desired(), exited)
 	testutil.Equal(t, start().desired(), exited) // nobody has reaped it yet
-}
-
-func TestClockStep_ProcessShowsTheTrueStart(t *testing.T) {
-	clock := engineClock{base: time.Now()}
-	cmd := exec.CommandContext(t.Context(), "sleep", "600")
-	testutil.NoError(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
-	for _, stamp := range []time.Time{time.Unix(5, 0), time.Now().UTC().Add(2 * time.Hour)} {
-		got := clock.started(stamp, cmd.Process.Pid, "/")
-		if got.Before(clock.base.Add(-time.Second)) || got.After(time.Now()) {
-			t.Errorf("a start at %v with the timestamp %v is taken for %v", clock.base, stamp, got)
-		}
-	}
 }

@@ -41,7 +41,7 @@ var errBridgesRefused = errors.New("docker does not list its networks, so DNS ma
 // notice takes note of an event. It never waits.
 func (t *topology) notice(ev event) {
 	switch {
-	case ev.kind == "container" && ev.attrs[composePrefix+"project"] != "" &&
+	case ev.kind == "container" && ev.InProject() &&
 		(ev.action == "create" || ev.action == "destroy" || ev.action == "remove"):
 		t.members.Store(ev.id, true)
 	case ev.kind == "network" && (ev.podman || ev.action != "connect" && ev.action != "disconnect"):
@@ -83,12 +83,9 @@ func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineIn
 }
 
 func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo) error {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	list, err := eng.listBridges(ctx)
-	transient := eng.transient(ctx, "/networks", err)
+	list, refused, err := eng.listBridges(ctx)
 	if err != nil {
-		if !transient && !w.bridgesRefused.Swap(true) {
+		if refused && !w.bridgesRefused.Swap(true) {
 			w.log.Warn("docker does not list its networks", "remedy", "allow NETWORKS in the socket proxy")
 		}
 		return err
@@ -105,16 +102,14 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 // listAll catches up with stopped containers that were created, changed or removed without an event.
 func (w *watcher) listAll(ctx context.Context, eng *engine) error {
 	unlisted := w.projects.all() // before the list, which lacks containers that are newer
-	lctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	list, err := eng.listAll(lctx)
+	list, err := eng.listAll(ctx)
 	if err != nil {
 		return err
 	}
 	statuses := allStatuses{}
 	for _, c := range list {
-		statuses[c.ID] = c.Status
-		if c.Labels[composePrefix+"project"] != "" && unlisted[c.ID] == nil && c.State != "running" {
+		statuses[c.ID] = c
+		if c.InProject && unlisted[c.ID] == nil && !c.Running {
 			err = errors.Join(err, w.inspectMember(ctx, eng, c.ID))
 		}
 		delete(unlisted, c.ID)
@@ -127,7 +122,7 @@ func (w *watcher) listAll(ctx context.Context, eng *engine) error {
 }
 
 func (w *watcher) inspectMember(ctx context.Context, eng *engine, id string) error {
-	c, err := inspectWithin(ctx, eng, id)
+	c, err := eng.Inspect(ctx, id)
 	if err == nil || errors.Is(err, errGone) {
 		w.noteMember(id, c)
 		return nil

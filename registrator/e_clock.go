@@ -21,6 +21,9 @@ type engineClock struct {
 	offset atomic.Int64 // by how many nanoseconds the engine's clock is ahead of one that has run steadily since base
 }
 
+// newClock returns a clock that agrees with this host's until a response of the engine shows otherwise.
+func newClock() *engineClock { return &engineClock{base: time.Now()} }
+
 // observe takes the Date of a response that has just arrived.
 func (c *engineClock) observe(date, sent time.Time) {
 	now := time.Now()
@@ -51,6 +54,7 @@ func (c *engineClock) steady(stamp time.Time) time.Time {
 	return t
 }
 
+// inFuture reports whether a timestamp was made before the clock was set back.
 func (c *engineClock) inFuture(stamp time.Time) bool {
 	return stamp.Sub(c.stamp(time.Now())) > 3*clockSlack
 }
@@ -65,33 +69,32 @@ func (c *engineClock) started(stamp time.Time, pid int, id string) time.Time {
 	return t
 }
 
-// convertSaved converts a time of a crash in docker.json. One of this boot follows the steps that the agent has missed.
-// Any other keeps its date, because the steps of this boot say nothing about it.
-func (s *state) convertSaved(stamp time.Time) time.Time {
-	age := time.Since(boot.Began.Add(stamp.Sub(s.booted)))
-	if s.booted.IsZero() || age < -clockSlack || age > time.Since(boot.Began).Abs() { // simulated time precedes the boot
-		t := s.clock.steady(stamp)
-		s.dates[t] = stamp
-		return t
+// Convert sets the monotonic times of in. last is the previous inspect of that container, or nil. It has the timestamps
+// that were converted before, which is done only once because the clock may be stepped later.
+func (c *engineClock) Convert(in, last *inspected) {
+	if last == nil {
+		last = &inspected{created: c.steady(in.stamps.created)}
 	}
-	if step := s.clock.stamp(boot.Began).Sub(s.booted); step.Abs() > 3*clockSlack {
-		stamp = stamp.Add(step)
+	in.created, in.state.started, in.state.finished = last.created, last.state.started, last.state.finished
+	if !in.stamps.started.Equal(last.stamps.started) {
+		in.state.started = c.started(in.stamps.started, in.state.pid, in.ID)
 	}
-	return s.clock.steady(stamp)
+	if !in.stamps.finished.Equal(last.stamps.finished) {
+		in.state.finished = c.steady(in.stamps.finished)
+	}
+	in.probesFail = !in.stamps.failing.IsZero() && !c.steady(in.stamps.failing).Before(in.state.started)
 }
 
-// convertTimes sets the monotonic times of c. A timestamp is converted only once, as the clock may be stepped later.
-func (s *state) convertTimes(c *inspected) {
-	last := &inspected{created: s.clock.steady(c.stamps.created)}
-	if rec := s.records[c.ID]; rec != nil && rec.last != nil {
-		last = rec.last
+// Saved converts a timestamp that an earlier run of the agent has saved together with the time of the boot, which is zero
+// for another boot. One of this boot follows the steps that the agent has missed. Any other must keep its date, because
+// the steps of this boot say nothing about it.
+func (c *engineClock) Saved(stamp, booted time.Time) (t time.Time, thisBoot bool) {
+	age := time.Since(boot.Began.Add(stamp.Sub(booted)))
+	if booted.IsZero() || age < -clockSlack || age > time.Since(boot.Began).Abs() { // simulated time precedes the boot
+		return c.steady(stamp), false
 	}
-	c.created, c.state.started, c.state.finished = last.created, last.state.started, last.state.finished
-	if !c.stamps.started.Equal(last.stamps.started) {
-		c.state.started = s.clock.started(c.stamps.started, c.state.pid, c.ID)
+	if step := c.stamp(boot.Began).Sub(booted); step.Abs() > 3*clockSlack {
+		stamp = stamp.Add(step)
 	}
-	if !c.stamps.finished.Equal(last.stamps.finished) {
-		c.state.finished = s.clock.steady(c.stamps.finished)
-	}
-	c.probesFail = !c.stamps.failing.IsZero() && !s.clock.steady(c.stamps.failing).Before(c.state.started)
+	return c.steady(stamp), true
 }

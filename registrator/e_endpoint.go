@@ -1,24 +1,42 @@
 package registrator
 
 import (
+	"context"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
 
+	agentclient "berth/internal/client"
 	"berth/internal/text/textfile"
 )
+
+// engineOptions say where the engine is, and how it is reached.
+type engineOptions struct {
+	Host   string // "": as the docker command would choose
+	TLS    tlsFiles
+	Getenv func(string) string
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error) // nil: as usual
+}
+
+// tlsFiles are the PEM files for a TLS endpoint. Empty ones follow DOCKER_CERT_PATH.
+type tlsFiles struct {
+	CA, Cert, Key string
+	SkipVerify    bool
+}
 
 // findEngine decides which engine to use: that of the configuration, DOCKER_HOST, DOCKER_CONTEXT, the current context of
 // the docker command, or else the first socket that exists. It is called for each connection, since a socket may appear
 // later.
-func findEngine(cfg *Config) (engineEndpoint, error) {
+func findEngine(cfg *engineOptions) (engineEndpoint, error) {
 	ep := engineEndpoint{apiVersion: cfg.Getenv("DOCKER_API_VERSION")}
-	if cfg.Engine != "" {
-		return hostEndpoint(cfg, ep, cfg.Engine, "configuration")
+	if cfg.Host != "" {
+		return hostEndpoint(cfg, ep, cfg.Host, "configuration")
 	}
 	if h := cfg.Getenv("DOCKER_HOST"); h != "" {
 		return hostEndpoint(cfg, ep, h, "DOCKER_HOST")
@@ -42,9 +60,10 @@ func findEngine(cfg *Config) (engineEndpoint, error) {
 // fromDefault is where the endpoint of a host without Docker comes from: nothing names one, and no socket exists.
 const fromDefault = "default"
 
+// errNoSocket means that the host has no engine at all.
 var errNoSocket = errors.New("no engine's socket exists on this host")
 
-func sockets(cfg *Config) []string {
+func sockets(cfg *engineOptions) []string {
 	out := []string{"/var/run/docker.sock", "/tmp/docker.sock"}
 	run := cfg.Getenv("XDG_RUNTIME_DIR")
 	if run != "" {
@@ -58,7 +77,7 @@ func sockets(cfg *Config) []string {
 }
 
 // hostEndpoint checks host, and adds TLS as the docker command does.
-func hostEndpoint(cfg *Config, ep engineEndpoint, host, from string) (engineEndpoint, error) {
+func hostEndpoint(cfg *engineOptions, ep engineEndpoint, host, from string) (engineEndpoint, error) {
 	if strings.HasPrefix(host, "/") {
 		host = "unix://" + host
 	}
@@ -82,18 +101,18 @@ func hostEndpoint(cfg *Config, ep engineEndpoint, host, from string) (engineEndp
 		certPath = dockerConfigDir(cfg)
 	}
 	switch {
-	case cfg.EngineTLS != (EngineTLS{}):
-		ep.tls = &cfg.EngineTLS
+	case cfg.TLS != (tlsFiles{}):
+		ep.tls = &cfg.TLS
 	case certPath != "":
-		ep.tls = &EngineTLS{CA: filepath.Join(certPath, "ca.pem"), Cert: filepath.Join(certPath, "cert.pem"),
+		ep.tls = &tlsFiles{CA: filepath.Join(certPath, "ca.pem"), Cert: filepath.Join(certPath, "cert.pem"),
 			Key: filepath.Join(certPath, "key.pem"), SkipVerify: !verify}
 	case scheme == "https":
-		ep.tls = &EngineTLS{}
+		ep.tls = &tlsFiles{}
 	}
 	return ep, nil
 }
 
-func dockerConfigDir(cfg *Config) string {
+func dockerConfigDir(cfg *engineOptions) string {
 	if d := cfg.Getenv("DOCKER_CONFIG"); d != "" {
 		return d
 	}
@@ -103,7 +122,7 @@ func dockerConfigDir(cfg *Config) string {
 	return ""
 }
 
-func currentContext(cfg *Config) string {
+func currentContext(cfg *engineOptions) string {
 	b, err := os.ReadFile(filepath.Join(dockerConfigDir(cfg), "config.json"))
 	if err != nil {
 		return ""
@@ -122,8 +141,8 @@ func contextID(name string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// contextEndpoint reads a context of the docker command. The name of its folder is a hash of its name.
-func contextEndpoint(cfg *Config, ep engineEndpoint, name, from string) (engineEndpoint, error) {
+// contextEndpoint reads a context of the docker command. The name of its directory is a hash of its name.
+func contextEndpoint(cfg *engineOptions, ep engineEndpoint, name, from string) (engineEndpoint, error) {
 	id := contextID(name)
 	dir := dockerConfigDir(cfg)
 	m, err := readContext(dir, id)
@@ -140,7 +159,7 @@ func contextEndpoint(cfg *Config, ep engineEndpoint, name, from string) (engineE
 	}
 	tlsDir := filepath.Join(dir, "contexts", "tls", id, "docker")
 	if _, serr := os.Stat(tlsDir); serr == nil && ep.tls == nil {
-		ep.tls = &EngineTLS{SkipVerify: d.SkipTLSVerify, CA: ifExists(tlsDir, "ca.pem"),
+		ep.tls = &tlsFiles{SkipVerify: d.SkipTLSVerify, CA: ifExists(tlsDir, "ca.pem"),
 			Cert: ifExists(tlsDir, "cert.pem"), Key: ifExists(tlsDir, "key.pem")}
 	}
 	return ep, nil
@@ -152,4 +171,38 @@ func ifExists(dir, name string) string {
 		return ""
 	}
 	return p
+}
+
+// engineEndpoint is the address of an engine, and the option or variable from which it comes.
+type engineEndpoint struct {
+	host       string
+	from       string
+	apiVersion string
+	tls        *tlsFiles // nil: no TLS
+}
+
+func (f *tlsFiles) load() (*tls.Config, error) {
+	conf, err := agentclient.TLS{CAFile: f.CA, Cert: f.Cert, Key: f.Key, Verify: !f.SkipVerify}.Config()
+	if err != nil {
+		return nil, fmt.Errorf("docker TLS: %w", err)
+	}
+	return conf, nil
+}
+
+// contextMeta is a part of meta.json in a context of the docker command.
+type contextMeta struct {
+	Name      string
+	Endpoints map[string]struct {
+		Host          string
+		SkipTLSVerify bool
+	}
+}
+
+func readContext(dir, id string) (contextMeta, error) {
+	var m contextMeta
+	b, err := os.ReadFile(filepath.Join(dir, "contexts", "meta", id, "meta.json"))
+	if err != nil {
+		return m, err
+	}
+	return m, textfile.DecodeJSON(b, &m)
 }

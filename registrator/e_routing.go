@@ -38,8 +38,11 @@ func (e *engine) addRouting(ctx context.Context, c *inspected) error {
 	return nil
 }
 
-// listBridges returns the subnets of the engine's bridge networks, by name.
-func (e *engine) listBridges(ctx context.Context) (list []berth.Bridge, err error) {
+// listBridges returns the subnets of the engine's bridge networks, by name. refused reports that another try would
+// fail too, as behind a socket proxy.
+func (e *engine) listBridges(ctx context.Context) (list []berth.Bridge, refused bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
 	networks, err := e.cli.NetworkList(ctx, network.ListOptions{})
 	slices.SortFunc(networks, func(a, b network.Summary) int { return strings.Compare(a.Name, b.Name) })
 	for _, n := range networks {
@@ -50,7 +53,7 @@ func (e *engine) listBridges(ctx context.Context) (list []berth.Bridge, err erro
 			}
 		}
 	}
-	return list, err
+	return list, !e.transient(ctx, "/networks", err) && err != nil, err
 }
 
 func toBridge(pool network.IPAMConfig) (b berth.Bridge, ok bool) {

@@ -18,7 +18,7 @@ const composePrefix = "com.docker.compose."
 // dropImageProject removes Compose's labels from a container that has them only from its image.
 // Compose v2 puts project and service into the images that it builds; docker commit keeps all.
 func (e *engine) dropImageProject(ctx context.Context, c *inspected, imageID string) error {
-	label := func(name string) string { return c.Labels[composePrefix+name] }
+	label := c.ComposeLabel
 	if label("service") == "" || label("image") == imageID && imageID != "" {
 		return nil
 	}
@@ -92,3 +92,9 @@ func dockerNames(in *container.InspectResponse) (aliases, links []string) {
 	fromID := func(name string) bool { return strings.HasPrefix(name, labels.ShortID(in.ID)) }
 	return slices.DeleteFunc(aliases, fromID), links
 }
+
+// ComposeLabel returns the value of one of Compose's labels, such as project or service.
+func (c *inspected) ComposeLabel(name string) string { return c.Labels[composePrefix+name] }
+
+// InProject reports whether the event's container has the label of a Compose project.
+func (ev *event) InProject() bool { return ev.attrs[composePrefix+"project"] != "" }

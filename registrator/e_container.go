@@ -1,16 +1,14 @@
 package registrator
 
 import (
-	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
-	"berth/internal/host/platform"
 	"berth/registrator/labels"
 )
 
-// inspected is a container as an inspect shows it. It is not changed after convertTimes.
+// inspected is a container as an inspect shows it. It is not changed after Clock.Convert.
 type inspected struct {
 	labels.Container
 	state       containerState
@@ -34,7 +32,7 @@ type inspected struct {
 	probesFail    bool          // enough of its last probes have failed to make a healthy container unhealthy
 }
 
-// stamps are by the engine's wall clock, so they give neither an order nor an age. See convertTimes.
+// stamps are by the engine's wall clock, so they give neither an order nor an age. See Clock.Convert.
 type stamps struct {
 	created, started, finished time.Time
 	failing                    time.Time // the first of the probes that probesFail counts
@@ -72,51 +70,27 @@ func (s *containerState) text() string {
 	return "exited"
 }
 
-// listed is a row of the container list.
-type listed struct {
-	id, name string
-	state    string
-	key      string // differs when something about the container has changed
-
-	startedAfter time.Time // earliest possible start, by the engine's clock; zero: not known
-}
-
-// event is the part of an engine event that is used.
-type event struct {
-	kind   string // container, network, daemon
-	action string
-	id     string // of the actor
-	attrs  map[string]string
-	stamp  int64     // engine clock, nanoseconds
-	at     time.Time // by the monotonic clock
-	podman bool      // of Podman
-}
-
-// engineInfo is what an engine says about itself.
-type engineInfo struct {
-	id       string
-	version  string
-	api      string
-	clock    time.Time // of the engine; zero: not known
-	podman   bool
-	rootless bool
-	self     *labels.Networking // of the container in which this process runs; nil: none of this engine
-}
-
-// detachesNetwork reports whether the engine is Docker 29.5 or later on this machine. If that is rootless, it stays in
-// the host's network namespace by default.
-func (i engineInfo) detachesNetwork() bool {
-	var major, minor int
-	_, _ = fmt.Sscanf(i.version, "%d.%d", &major, &minor) // an unknown version counts as old
-	return platform.Linux && !i.podman && (major > 29 || major == 29 && minor >= 5)
-}
-
-// dockerMajor is Docker's major version; 0 for Podman, or when it is not known.
-func (i engineInfo) dockerMajor() int {
-	if i.podman {
-		return 0
+// lacksPorts reports whether a port that is to be published has no binding.
+func (c *inspected) lacksPorts() bool {
+	if c.awaitsService() {
+		return true
 	}
-	first, _, _ := strings.Cut(i.version, ".")
-	major, _ := strconv.Atoi(first)
-	return major
+	if c.Mode == "host" || c.Mode == "none" || strings.HasPrefix(c.Mode, "container:") {
+		return false
+	}
+	if slices.ContainsFunc(c.Networks, labels.Network.Direct) {
+		return false // such networks bind no host ports
+	}
+	for p, want := range c.Wanted {
+		if len(want) > 0 && len(c.Ports[p]) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// DependsOn reports whether the container is in the network, or a task of the Swarm service, that has this ID.
+func (c *inspected) DependsOn(id string) bool {
+	return c.Labels[swarmServiceID] == id ||
+		slices.ContainsFunc(c.Networks, func(n labels.Network) bool { return n.ID == id || n.Name == id })
 }

@@ -40,18 +40,6 @@ func (c *inspected) keepSiblings(last *inspected) {
 	}
 }
 
-// inspectSiblings asks for an inspect of the containers that depend on one that has started.
-func (s *state) inspectSiblings(started *inspected) {
-	if started.pod == "" && started.Labels[composePrefix+"service"] == "" {
-		return
-	}
-	for id, rec := range s.records {
-		if rec.running() && rec.last.siblingOf(started) {
-			s.enqueue(id)
-		}
-	}
-}
-
 // siblingOf reports whether the settings of c depend on other: c is a one-off of its service, or
 // in its pod.
 func (c *inspected) siblingOf(other *inspected) bool {

@@ -1,0 +1,54 @@
+package registrator
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"berth/internal/testkit/testutil"
+	"berth/registrator/labels"
+)
+
+func TestEngine_InspectKnowsWhenAContainerIsGone(t *testing.T) {
+	for _, c := range []struct {
+		status  int
+		message string
+		gone    bool
+	}{
+		{404, "No such container: abc", true},
+		{404, "page not found", false},
+		{500, "container abc does not exist in database: no such container", true}, // Podman 4.3, while it is removed
+		{500, "server error", false},
+	} {
+		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(c.status)
+			fmt.Fprintf(w, `{"message":%q}`, c.message)
+		}))
+		e, err := newEngine(engineEndpoint{host: "tcp://" + srv.Listener.Addr().String()}, &engineOptions{})
+		testutil.NoError(t, err)
+		if _, err = e.inspect(t.Context(), "abc"); err == nil || errors.Is(err, errGone) != c.gone {
+			t.Errorf("%d %q: %v", c.status, c.message, err)
+		}
+		e.close()
+		srv.Close()
+	}
+}
+
+func TestSignalNumber(t *testing.T) {
+	for in, want := range map[string]int{"": 0, "15": 15, "SIGTERM": 15, "quit": 3, "SIGRTMIN+3": 37, "RTMAX-1": 63, "SIGNONE": 0, "37": 37} {
+		if got := signalNumber(in); got != want {
+			t.Errorf("%q: %d, want %d", in, got, want)
+		}
+	}
+}
+
+// The attributes of an event contain the labels: a label must not pass for an attribute.
+func TestHostile_LabelsAsEventAttributes(t *testing.T) {
+	c := &inspected{Container: labels.Container{Labels: map[string]string{"exitCode": "0", "signal": "9"}}}
+	if !c.shadows("exitCode") || !c.shadows("signal") || c.shadows("other") {
+		t.Error("labels named like attributes go unnoticed")
+	}
+}

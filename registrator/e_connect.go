@@ -1,0 +1,131 @@
+package registrator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"berth/internal/dockerapi"
+	"berth/registrator/labels"
+)
+
+// connector makes one connection after another to the engine.
+type connector struct {
+	Options engineOptions
+	Clock   *engineClock // outlasts the connections
+	Self    string       // ID of the container in which this process runs; "": none
+	Detail  bool         // inspects keep the engine's whole object, for templates
+
+	failing *cache[time.Time] // of the last client, since a server error in the handshake ends its connection
+}
+
+// Connect finds the engine, negotiates the API version and asks who the engine is. The caller closes the client.
+func (c *connector) Connect(ctx context.Context) (*engine, engineInfo, error) {
+	ep, err := findEngine(&c.Options)
+	if err != nil {
+		return nil, engineInfo{}, err
+	}
+	eng, err := newEngine(ep, &c.Options)
+	if err != nil {
+		return nil, engineInfo{}, err
+	}
+	eng.clock, eng.detail = c.Clock, c.Detail
+	info, err := c.handshake(ctx, eng, ep)
+	if err != nil {
+		eng.close()
+		return nil, engineInfo{}, err
+	}
+	return eng, info, nil
+}
+
+func (c *connector) handshake(ctx context.Context, eng *engine, ep engineEndpoint) (engineInfo, error) {
+	hctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	if err := eng.negotiate(hctx); err != nil {
+		c.failing = nil
+		err = fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, c.dialError(ctx, ep, err))
+		if ep.from == fromDefault {
+			err = fmt.Errorf("%w: %w", errNoSocket, err)
+		}
+		return engineInfo{}, err
+	}
+	c.failing = cmp.Or(c.failing, eng.failing)
+	eng.failing = c.failing
+	info, err := eng.info(hctx)
+	if err != nil {
+		return info, fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, err)
+	}
+	info.self = eng.inspectSelf(ctx, c.Self)
+	return info, nil
+}
+
+// dialError finds the reason behind the "Cannot connect" of Docker's library.
+func (c *connector) dialError(ctx context.Context, ep engineEndpoint, err error) error {
+	path, isUnix := strings.CutPrefix(ep.host, "unix://")
+	if !isUnix || c.Options.Dial != nil || ctx.Err() != nil {
+		return err
+	}
+	if derr := dialUnix(path); derr != nil {
+		return derr
+	}
+	return err
+}
+
+// dialUnix returns why a Unix socket cannot be used.
+func dialUnix(path string) error {
+	// A file that has a path and no link is a bind mount whose source was deleted.
+	var file syscall.Stat_t
+	if syscall.Stat(path, &file) == nil && file.Nlink == 0 {
+		return dockerapi.ErrStaleSocket
+	}
+	syscall.ForkLock.RLock() // macOS has no SOCK_CLOEXEC
+	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err == nil {
+		syscall.CloseOnExec(fd)
+	}
+	syscall.ForkLock.RUnlock()
+	if err != nil {
+		return err
+	}
+	defer syscall.Close(fd)
+	if err := syscall.Connect(fd, &syscall.SockaddrUnix{Name: path}); err != nil {
+		return &os.PathError{Op: "connect", Path: path, Err: err}
+	}
+	return nil
+}
+
+// remedy says what the operator can do about err; "" when that is not known.
+func remedy(err error) string {
+	text := err.Error()
+	switch {
+	case errors.Is(err, fs.ErrPermission) || strings.Contains(text, "permission denied"):
+		return "run the agent in the group that owns the socket (docker) or as root"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "start dockerd"
+	case errors.Is(err, os.ErrNotExist) || strings.Contains(text, "Cannot connect") || strings.Contains(text, "no such file"):
+		return "start dockerd, or name its endpoint by DOCKER_HOST; in a container, mount its folder: " +
+			dockerapi.SocketMount
+	case strings.Contains(text, "403") || strings.Contains(text, "Forbidden"):
+		return "allow EVENTS, PING, VERSION, INFO, CONTAINERS and NETWORKS in the socket proxy"
+	}
+	return ""
+}
+
+// inspectSelf returns the networking of the container that this process runs in, or nil if the engine does not show it.
+// A failure does not end the connection: a later inspect shows the container too.
+func (e *engine) inspectSelf(ctx context.Context, id string) *labels.Networking {
+	if id == "" {
+		return nil
+	}
+	c, err := e.Inspect(ctx, id)
+	if err != nil {
+		return nil
+	}
+	return &c.Networking
+}

@@ -1,0 +1,146 @@
+package registrator
+
+import (
+	"context"
+	"fmt"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
+)
+
+// listed is a row of the container list.
+type listed struct {
+	id, name string
+	state    string
+	key      string // differs when something about the container has changed
+
+	startedAfter time.Time // earliest possible start, by the engine's clock; zero: not known
+}
+
+// list returns the running containers, with those that are paused or restarting.
+func (e *engine) list(ctx context.Context) ([]listed, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	sums, err := e.cli.ContainerList(ctx, container.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	now := time.Unix(e.date.Load(), 0)
+	out := make([]listed, 0, len(sums))
+	for i := range sums {
+		l := toListed(&sums[i])
+		if up, ok := maxUptime(sums[i].Status); ok && e.date.Load() > 0 {
+			l.startedAfter = now.Add(-up)
+		}
+		out = append(out, l)
+	}
+	return out, nil
+}
+
+// Summary is a row of the list that has stopped containers too.
+type Summary struct {
+	ID        string
+	Running   bool
+	InProject bool // it has the label of a Compose project
+	Exited    bool
+	ExitCode  int
+}
+
+// listAll returns all containers, as `docker ps -a` does.
+func (e *engine) listAll(ctx context.Context) ([]Summary, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	sums, err := e.cli.ContainerList(ctx, container.ListOptions{All: true})
+	out := make([]Summary, len(sums))
+	for i, c := range sums {
+		out[i] = Summary{ID: c.ID, Running: c.State == "running", InProject: c.Labels[composePrefix+"project"] != ""}
+		_, noCode := fmt.Sscanf(c.Status, "Exited (%d)", &out[i].ExitCode)
+		out[i].Exited = noCode == nil
+	}
+	return out, err
+}
+
+// listExited returns the IDs of the containers that have run and do not any more.
+func (e *engine) listExited(ctx context.Context) (ids []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	exited := filters.NewArgs(filters.Arg("status", "exited"))
+	sums, err := e.cli.ContainerList(ctx, container.ListOptions{All: true, Filters: exited})
+	for i := range sums {
+		ids = append(ids, sums[i].ID)
+	}
+	return ids, err
+}
+
+// maxUptime is the longest time that a status such as "Up 3 minutes" can mean.
+func maxUptime(status string) (time.Duration, bool) {
+	text, ok := strings.CutPrefix(status, "Up ")
+	f := strings.Fields(text)
+	if !ok || len(f) < 2 {
+		return 0, false
+	}
+	n, err := strconv.Atoi(f[0])
+	unit := f[1]
+	if err != nil { // Less than a second, About a minute, About an hour
+		if len(f) < 3 {
+			return 0, false
+		}
+		n, unit = 1, f[2]
+	}
+	for _, u := range []struct {
+		name string
+		d    time.Duration
+	}{{"second", time.Second}, {"minute", time.Minute}, {"hour", time.Hour}, {"day", 24 * time.Hour}, {"week", 168 * time.Hour}} {
+		if strings.HasPrefix(unit, u.name) {
+			return time.Duration(n+1) * u.d, true
+		}
+	}
+	return 0, false
+}
+
+func toListed(s *container.Summary) listed {
+	l := listed{id: s.ID, state: s.State}
+	if len(s.Names) > 0 {
+		l.name = strings.TrimPrefix(s.Names[0], "/")
+	}
+	var parts []string
+	for _, p := range s.Ports {
+		parts = append(parts, fmt.Sprintf("%s:%d>%d/%s", p.IP, p.PublicPort, p.PrivatePort, p.Type))
+	}
+	if s.NetworkSettings != nil {
+		for n, ep := range s.NetworkSettings.Networks {
+			if ep != nil {
+				parts = append(parts, n+"="+ep.IPAddress+","+ep.GlobalIPv6Address)
+			}
+		}
+	}
+	for k, v := range s.Labels {
+		parts = append(parts, k+"="+v)
+	}
+	sort.Strings(parts)
+	health := ""
+	if _, after, ok := strings.Cut(s.Status, "("); ok && s.State == "running" {
+		health = after
+	}
+	l.key = strings.Join(append([]string{s.State, l.name, health}, parts...), "\x00")
+	return l
+}
+
+// EachFailedRestart calls found for each stopped container that its restart policy could not start.
+func (e *engine) EachFailedRestart(ctx context.Context, found func(id string)) error {
+	ids, err := e.listExited(ctx)
+	for _, id := range ids {
+		c, failure := e.Inspect(ctx, id)
+		switch {
+		case failure == nil && c.hasRestartPolicy && c.state.startError != "":
+			found(id)
+		case unanswered(ctx, failure): // an error for one container is no reason to read all again
+			return failure
+		}
+	}
+	return err
+}
