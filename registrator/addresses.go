@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"berth/internal/lookups"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -44,9 +45,9 @@ func (r *Registrator) Networks(ip netip.Addr) string {
 func (c *addressBook) setOwn(networks []labels.Network) { c.own.Store(&networks) }
 
 // move replaces what is known of a container; either inspect may be nil.
-func (c *addressBook) move(old, now *inspected) {
-	current := now.addresses()
-	for ip, who := range old.addresses() {
+func (c *addressBook) move(old, now *engine.Container) {
+	current := addressesOf(now)
+	for ip, who := range addressesOf(old) {
 		// Another container may have the address now.
 		if _, kept := current[ip]; !kept && c.m.CompareAndDelete(ip, who) && c.changed != nil {
 			c.changed(ip, lookups.Container{})
@@ -56,14 +57,14 @@ func (c *addressBook) move(old, now *inspected) {
 		c.m.Store(ip, who)
 		if c.changed != nil {
 			c.changed(ip, lookups.Container{
-				ID: now.ID, Name: now.Name, Aliases: now.aliases, Started: now.stamps.started,
+				ID: now.ID, Name: now.Name, Aliases: now.Aliases, Started: now.Stamps.Started,
 			})
 		}
 	}
 }
 
-// addresses are those of the container in all its networks.
-func (c *inspected) addresses() map[netip.Addr]owner {
+// addressesOf returns the addresses of a container in all its networks.
+func addressesOf(c *engine.Container) map[netip.Addr]owner {
 	if c == nil {
 		return nil
 	}

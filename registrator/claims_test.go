@@ -5,12 +5,13 @@ import (
 	"testing"
 	"time"
 
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
 // web is a running container whose port 80/tcp is published at a port of the host; keys are labels as "key=value".
-func web(name string, hostPort int, keys ...string) *inspected {
-	c := &inspected{state: containerState{running: true, started: time.Unix(1, 0)}}
+func web(name string, hostPort int, keys ...string) *engine.Container {
+	c := &engine.Container{State: engine.State{Running: true, Started: time.Unix(1, 0)}}
 	c.ID, c.Name, c.Image, c.Started = name+strings.Repeat("0", 64-len(name)), name, name, "T"
 	c.Ports = map[labels.Port][]labels.Socket{{Number: 80, Proto: "tcp"}: {{Port: labels.Port{Number: hostPort, Proto: "tcp"}}}}
 	c.Labels = map[string]string{}
@@ -22,7 +23,7 @@ func web(name string, hostPort int, keys ...string) *inspected {
 }
 
 // inspect gives r the result of an inspect.
-func inspect(r *Registrator, c *inspected) *record {
+func inspect(r *Registrator, c *engine.Container) *record {
 	r.state.inflight[c.ID] = 1
 	r.state.applyResult(&result{id: c.ID, seq: 1, c: c}, time.Now())
 	return r.state.records[c.ID]
@@ -40,7 +41,7 @@ func TestHostile_IDOfAnotherContainer(t *testing.T) {
 	r := testRegistrator(t, nil)
 	inspect(r, web("victim", 1000))
 	later := web("thief", 1001, "SERVICE_ID=host:victim:80")
-	later.state.started = time.Unix(2, 0)
+	later.State.Started = time.Unix(2, 0)
 	thief := inspect(r, later)
 	set := r.state.desired()
 	if len(set) != 1 || set[0].Name != "victim" {

@@ -17,6 +17,7 @@ import (
 	"berth/internal/config"
 	"berth/internal/domains"
 	"berth/internal/lookups"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -163,12 +164,12 @@ func (c *Config) nodeAddresses() (v4, v6 netip.Addr) {
 
 // Clients returns a function that makes clients for the engine of cfg, for other parts of the agent. A client connects
 // when it is used.
-func Clients(cfg Config) func() (*rawClient, error) {
+func Clients(cfg Config) func() (*engine.RawClient, error) {
 	cfg.connect()
 	cfg.Dial = nil // it is for the Registrator's own connections
-	return func() (*rawClient, error) { return newRawClient(cfg.engineOptions()) }
+	return func() (*engine.RawClient, error) { return engine.NewRawClient(cfg.engineOptions()) }
 }
 
-func (c *Config) engineOptions() engineOptions {
-	return engineOptions{Host: c.Engine, TLS: tlsFiles(c.EngineTLS), Getenv: c.Getenv, Dial: c.Dial}
+func (c *Config) engineOptions() engine.Options {
+	return engine.Options{Host: c.Engine, TLS: engine.TLS(c.EngineTLS), Getenv: c.Getenv, Dial: c.Dial}
 }

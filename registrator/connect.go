@@ -16,6 +16,7 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/dockerapi"
 	"berth/internal/logs"
+	"berth/registrator/internal/engine"
 )
 
 const (
@@ -41,19 +42,19 @@ type watcher struct {
 	sawStopped  bool      // findFailedStarts is done
 	workedUntil time.Time // the end of the last connection that listed the containers and did not fail at once
 	outage      logs.Outage
-	connector   connector
+	connector   engine.Connector
 }
 
 // Messages from the watcher to the loop.
 type (
 	connected struct {
-		eng  *engine
-		info engineInfo
-		list []listed
+		eng  *engine.Client
+		info engine.Info
+		list []engine.Listed
 	}
 	disconnected struct{ err error }
-	listResult   struct{ list []listed }
-	allStatuses  map[string]Summary // by container ID
+	listResult   struct{ list []engine.Listed }
+	allStatuses  map[string]engine.Summary // by container ID
 )
 
 // connectLoop connects to the engine again and again until ctx ends.
@@ -97,11 +98,11 @@ const lostPatience = 30 * time.Second
 
 // logLost logs why there is no connection. A missing permission does not end by itself, so it is a warning at once.
 func (w *watcher) logLost(err error, lived time.Duration, lastText string) string {
-	text, help := err.Error(), remedy(err)
+	text, help := err.Error(), engine.Remedy(err)
 	level, args := slog.LevelDebug, []any{"err", err}
 	switch {
 	case lived > longStream && endOfStream(err):
-	case errors.Is(err, errNoSocket): // normal for an agent that only serves the catalog
+	case errors.Is(err, engine.ErrNoSocket): // normal for an agent that only serves the catalog
 		if text != lastText {
 			w.log.Info("no Docker socket: containers are registered once there is one", "err", err)
 		}
@@ -128,12 +129,12 @@ func (w *watcher) connection(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer eng.close()
+	defer eng.Close()
 	g, cctx := errgroup.WithContext(ctx)
 	ready := make(chan struct{})
 	since := w.since(info)
 	g.Go(func() error {
-		err := eng.events(cctx, since, func() { close(ready) }, w.observe)
+		err := eng.Events(cctx, since, func() { close(ready) }, w.observe)
 		if err == nil {
 			err = io.EOF
 		}
@@ -142,7 +143,7 @@ func (w *watcher) connection(ctx context.Context) error {
 	g.Go(func() error { return watchdog(cctx, eng, since) })
 	g.Go(func() error { return w.listLoop(cctx, eng, info, ready) })
 	g.Go(func() error { return w.followTopology(cctx, eng, info) })
-	if info.podman {
+	if info.Podman {
 		g.Go(func() error { return w.pollStops(cctx, eng) })
 	} else {
 		g.Go(func() error { return w.findFailedStarts(cctx, eng) })
@@ -152,8 +153,8 @@ func (w *watcher) connection(ctx context.Context) error {
 
 // since is the time from which events are asked for, by the engine's clock: a little before now or before the last event,
 // whichever is earlier. To get an event twice does no harm.
-func (w *watcher) since(info engineInfo) time.Time {
-	now := info.clock
+func (w *watcher) since(info engine.Info) time.Time {
+	now := info.Clock
 	if now.IsZero() {
 		now = time.Now()
 	}
@@ -165,14 +166,14 @@ func (w *watcher) since(info engineInfo) time.Time {
 }
 
 // watchdog ends the connection after two failed pings: the stream of an engine that hangs has no end.
-func watchdog(ctx context.Context, eng *engine, since time.Time) error {
+func watchdog(ctx context.Context, eng *engine.Client, since time.Time) error {
 	for {
 		if backoff.Sleep(ctx, pingEvery) != nil {
 			return nil
 		}
 		var err error
 		for range 2 {
-			err = eng.ping(ctx)
+			err = eng.Ping(ctx)
 			if err == nil || ctx.Err() != nil {
 				break
 			}
@@ -190,11 +191,11 @@ func watchdog(ctx context.Context, eng *engine, since time.Time) error {
 }
 
 // listLoop lists the containers as soon as the event stream is open, then periodically and when asked to.
-func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, ready <-chan struct{}) error {
+func (w *watcher) listLoop(ctx context.Context, eng *engine.Client, info engine.Info, ready <-chan struct{}) error {
 	if backoff.SleepOr(ctx, headersTimeout, ready) != nil {
 		return nil
 	}
-	list, err := eng.list(ctx)
+	list, err := eng.List(ctx)
 	if err != nil {
 		return fmt.Errorf("first list: %w", err)
 	}
@@ -215,7 +216,7 @@ func (w *watcher) listLoop(ctx context.Context, eng *engine, info engineInfo, re
 		case <-w.relist:
 		case <-resync:
 		}
-		list, err := eng.list(ctx)
+		list, err := eng.List(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil

@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/problems"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -35,8 +36,8 @@ type ending struct {
 	starting bool // the last result of isStarting
 	unready  int  // runs in a row that have ended while starting
 
-	die     *event // not judged yet
-	kills   []*event
+	die     *engine.Event // not judged yet
+	kills   []*engine.Event
 	oom     time.Time
 	stopped time.Time
 
@@ -44,20 +45,20 @@ type ending struct {
 }
 
 // noteEnding keeps an event for judgeEnd. A late one corrects a crash, or takes it back.
-func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
+func (s *state) noteEnding(rec *record, ev *engine.Event, now time.Time) {
 	e, crash := &rec.ending, s.crashes[rec.id]
-	switch ev.action {
+	switch ev.Action {
 	case "die":
 		e.die = ev
 	case "oom":
-		e.oom = ev.at
-		if crash != nil && ev.at.Sub(crash.Last).Abs() < eventSlack {
+		e.oom = ev.At
+		if crash != nil && ev.At.Sub(crash.Last).Abs() < eventSlack {
 			crash.OOM = true
 			s.exitCauses.put(rec.id, crash.Cause(), now)
 			s.save.fire()
 		}
 	case "stop":
-		e.stopped = ev.at
+		e.stopped = ev.At
 	case "kill":
 		e.kills = append(e.kills[max(0, len(e.kills)+1-keptKills):], ev)
 	}
@@ -68,18 +69,18 @@ func (s *state) noteEnding(rec *record, ev *event, now time.Time) {
 }
 
 // askedToStop reports whether somebody asked for the end that came at the time at.
-func (rec *record) askedToStop(c *inspected, at time.Time) bool {
+func (rec *record) askedToStop(c *engine.Container, at time.Time) bool {
 	e := &rec.ending
-	return !e.stopped.Before(at) || slices.ContainsFunc(e.kills, func(ev *event) bool {
-		hold := c.holdAfter(ev.Signal())
-		earlierRun := ev.at.Before(c.state.started) && c.state.started.Before(at)
-		return hold > 0 && !earlierRun && ev.at.Sub(at) < eventSlack && at.Sub(ev.at) < hold
+	return !e.stopped.Before(at) || slices.ContainsFunc(e.kills, func(ev *engine.Event) bool {
+		hold := c.HoldAfter(ev.Signal())
+		earlierRun := ev.At.Before(c.State.Started) && c.State.Started.Before(at)
+		return hold > 0 && !earlierRun && ev.At.Sub(at) < eventSlack && at.Sub(ev.At) < hold
 	})
 }
 
 // judgeEnd opens or closes the crash of a container. c is its latest inspect, and rec is still in
 // the phase before that. gone says that the container has been removed; then c may be nil.
-func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
+func (s *state) judgeEnd(rec *record, c *engine.Container, gone bool, now time.Time) {
 	if c != nil {
 		if end, ok := s.newEnd(rec, c, now); ok {
 			s.exitCauses.forget(rec.id)
@@ -105,10 +106,10 @@ func (s *state) judgeEnd(rec *record, c *inspected, gone bool, now time.Time) {
 	case gone && !crash.AutoRemove:
 		s.reserveName(crash)
 		s.closeCrash(rec.id)
-	case gone || !c.state.up():
+	case gone || !c.State.Up():
 		crash.Running = false
-	case !c.state.started.After(crash.Last): // the inspect is older than the crash
-	case c.restarts == 0: // only a restart policy counts its starts
+	case !c.State.Started.After(crash.Last): // the inspect is older than the crash
+	case c.Restarts == 0: // only a restart policy counts its starts
 		s.closeCrash(rec.id)
 	default:
 		crash.Running = true
@@ -125,25 +126,25 @@ type runEnd struct {
 
 // newEnd returns an end that has not been judged yet: that of a die event, or one whose event
 // cannot come any more.
-func (s *state) newEnd(rec *record, c *inspected, now time.Time) (runEnd, bool) {
-	e, finished := &rec.ending, c.state.finished
-	end := runEnd{at: finished, code: c.state.exitCode}
+func (s *state) newEnd(rec *record, c *engine.Container, now time.Time) (runEnd, bool) {
+	e, finished := &rec.ending, c.State.Finished
+	end := runEnd{at: finished, code: c.State.ExitCode}
 	missed := finished.Before(s.connectedAt) || now.Sub(finished) > missedAfter
 	_, wasUnseen := rec.phase.(*unseen)
 	wasRegistered := (len(rec.defs) > 0 || len(rec.lastDefs) > 0) && !rec.stopped()
 	switch ev := e.die; {
 	case ev != nil:
-		e.die, end.at = nil, ev.at
-		end.witnessed = !ev.podman // Podman has no event for a stop signal
+		e.die, end.at = nil, ev.At
+		end.witnessed = !ev.Podman // Podman has no event for a stop signal
 		if code, ok := ev.ExitCode(c); ok {
 			end.code = code
 		}
-	case !finished.After(c.state.started): // the code is of an earlier run, as while Podman stops it
+	case !finished.After(c.State.Started): // the code is of an earlier run, as while Podman stops it
 		return end, false
-	case c.state.up() || !missed || !wasRegistered || !wasUnseen && !rec.running():
+	case c.State.Up() || !missed || !wasRegistered || !wasUnseen && !rec.running():
 		return end, false
 	}
-	end.oom = !c.state.up() && c.state.oomKilled || end.at.Sub(e.oom) < eventSlack
+	end.oom = !c.State.Up() && c.State.OOMKilled || end.at.Sub(e.oom) < eventSlack
 	known := s.crashes[rec.id]
 	return end, known == nil || end.at.After(known.Last)
 }
@@ -155,14 +156,14 @@ func (s *state) isStarting(rec *record, settings *labels.Result) bool {
 	return labelled && !ignores && rec.health.Status == healthStarting && s.cfg.HealthStarting == berth.StatusCritical
 }
 
-func (rec *record) crashed(c *inspected, end runEnd) bool {
+func (rec *record) crashed(c *engine.Container, end runEnd) bool {
 	p, wasRunning := rec.phase.(*running)
 	if rec.askedToStop(c, end.at) || wasRunning && p.stop != nil {
 		return false
 	}
 	if problems.IsCleanExit(end.code) {
-		ran := c.state.finished.Sub(c.state.started)
-		return c.restarts >= loopRestarts && (c.state.restarting && ran < loopRun || rec.ending.unready >= loopRestarts)
+		ran := c.State.Finished.Sub(c.State.Started)
+		return c.Restarts >= loopRestarts && (c.State.Restarting && ran < loopRun || rec.ending.unready >= loopRestarts)
 	}
 	return end.witnessed || end.oom || end.code != exitKilled
 }
@@ -171,9 +172,9 @@ func (rec *record) crashed(c *inspected, end runEnd) bool {
 // that nobody asked.
 const exitKilled = 137
 
-func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) {
+func (s *state) openCrash(rec *record, c *engine.Container, end runEnd, now time.Time) {
 	crash := problems.Crash{
-		ContainerID: rec.id, Container: c.Name, AutoRemove: c.autoRemove,
+		ContainerID: rec.id, Container: c.Name, AutoRemove: c.AutoRemove,
 		ExitCode: end.code, OOM: end.oom, Since: end.at, Last: end.at, Count: 1,
 		Services: s.servicesOf(rec, c),
 	}
@@ -187,9 +188,9 @@ func (s *state) openCrash(rec *record, c *inspected, end runEnd, now time.Time) 
 	s.addCrash(&crash, c)
 }
 
-func (s *state) addCrash(crash *problems.Crash, c *inspected) {
-	if s.clock.inFuture(c.stamps.finished) {
-		s.dates[c.state.finished] = c.stamps.finished
+func (s *state) addCrash(crash *problems.Crash, c *engine.Container) {
+	if s.clock.InFuture(c.Stamps.Finished) {
+		s.dates[c.State.Finished] = c.Stamps.Finished
 	}
 	s.crashes[crash.ContainerID] = crash
 	s.closeReplaced(c, crash.Services)
@@ -198,7 +199,7 @@ func (s *state) addCrash(crash *problems.Crash, c *inspected) {
 }
 
 // servicesOf names the services that a container has had, or has asked for.
-func (s *state) servicesOf(rec *record, c *inspected) []string {
+func (s *state) servicesOf(rec *record, c *engine.Container) []string {
 	switch {
 	case len(rec.defs) > 0:
 		return serviceNames(rec.defs)
@@ -218,7 +219,7 @@ func serviceNames(defs []berth.ServiceDefinition) (names []string) {
 
 // closeReplaced closes the crash of the one container that c has replaced: that of its name, or
 // else the oldest.
-func (s *state) closeReplaced(c *inspected, services []string) {
+func (s *state) closeReplaced(c *engine.Container, services []string) {
 	open := slices.DeleteFunc(s.sortedCrashes(), func(crash problems.Crash) bool {
 		return !s.replaces(c, services, &crash)
 	})
@@ -246,11 +247,11 @@ func hasService(crash *problems.Crash, oneOf []string) bool {
 }
 
 // replaces reports whether c was created after a crash, and has the name or a service of its container.
-func (s *state) replaces(c *inspected, services []string, crash *problems.Crash) bool {
+func (s *state) replaces(c *engine.Container, services []string, crash *problems.Crash) bool {
 	shared := hasService(crash, services) && !slices.Contains(crash.NotReplacedBy, c.Name)
-	later := c.created.After(crash.Last)
+	later := c.Created.After(crash.Last)
 	if date, ok := s.dates[crash.Last]; ok { // the clock may have been set since that was converted
-		later = s.clock.steady(c.stamps.created).After(s.clock.steady(date))
+		later = s.clock.Steady(c.Stamps.Created).After(s.clock.Steady(date))
 	}
 	successor := c.ID != crash.ContainerID && later && !c.OneOff() &&
 		!slices.Contains(crash.NotReplacedBy, c.ID)
@@ -286,8 +287,8 @@ func (s *state) stampedCrashes() []problems.Crash {
 	if !s.connectedAt.IsZero() {
 		for i := range all {
 			c := &all[i]
-			c.Since = cmp.Or(s.dates[c.Since], s.clock.stamp(c.Since))
-			c.Last = cmp.Or(s.dates[c.Last], s.clock.stamp(c.Last))
+			c.Since = cmp.Or(s.dates[c.Since], s.clock.Stamp(c.Since))
+			c.Last = cmp.Or(s.dates[c.Last], s.clock.Stamp(c.Last))
 		}
 	}
 	return all

@@ -3,6 +3,8 @@ package registrator
 import (
 	"sync"
 	"time"
+
+	"berth/registrator/internal/engine"
 )
 
 const (
@@ -13,12 +15,12 @@ const (
 // change is what happened to a container since it was last inspected.
 type change struct {
 	first, last time.Time
-	fast        bool    // do not wait for further changes
-	fromEvent   bool    // seen in an event, not by a timer
-	inspect     bool    // inspect the container if it has a record
-	evenUnknown bool    // inspect the container also without a record
-	created     bool    // the container is new, and may not have started
-	acts        []event // events that have an effect before the inspect: the latest die, destroy, kill and pause
+	fast        bool           // do not wait for further changes
+	fromEvent   bool           // seen in an event, not by a timer
+	inspect     bool           // inspect the container if it has a record
+	evenUnknown bool           // inspect the container also without a record
+	created     bool           // the container is new, and may not have started
+	acts        []engine.Event // events that have an effect before the inspect: the latest die, destroy, kill and pause
 }
 
 func (c *change) due() time.Time {
@@ -63,10 +65,10 @@ func (d *dirtySet) add(id string, c change, now time.Time) {
 }
 
 // act keeps the newest event of each action and signal.
-func (c *change) act(a event) {
+func (c *change) act(a engine.Event) {
 	for i, b := range c.acts {
-		if b.action == a.action && b.attrs["signal"] == a.attrs["signal"] {
-			if a.at.After(b.at) {
+		if b.Action == a.Action && b.Attrs["signal"] == a.Attrs["signal"] {
+			if a.At.After(b.At) {
 				c.acts[i] = a
 			}
 			return

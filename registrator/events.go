@@ -3,6 +3,8 @@ package registrator
 import (
 	"strings"
 	"time"
+
+	"berth/registrator/internal/engine"
 )
 
 // ignoredActions do not change what is registered.
@@ -14,39 +16,39 @@ var ignoredActions = map[string]bool{
 
 // observe adds the container or network of an event to the dirty set, which step empties. It runs on the goroutine that
 // reads the stream, and never waits.
-func (w *watcher) observe(ev event) {
+func (w *watcher) observe(ev engine.Event) {
 	now := time.Now()
-	action, _, _ := strings.Cut(ev.action, ":")
-	w.stats.event(action, now, ev.stamp)
+	action, _, _ := strings.Cut(ev.Action, ":")
+	w.stats.event(action, now, ev.Stamp)
 	w.notice(ev)
-	switch ev.kind {
+	switch ev.Kind {
 	case "container":
 		w.observeContainer(ev, now)
 	case "network":
-		switch ev.action {
+		switch ev.Action {
 		case "connect", "disconnect":
-			if id := ev.attrs["container"]; id != "" {
+			if id := ev.Attrs["container"]; id != "" {
 				w.dirty.add(id, change{fromEvent: true, inspect: true}, now)
 			}
 		case "destroy", "update", "remove":
-			w.dirty.addNetwork(ev.id)
+			w.dirty.addNetwork(ev.ID)
 		}
 	case "service":
-		if ev.action == "update" { // its labels change without a new task
-			w.dirty.addNetwork(ev.id)
+		if ev.Action == "update" { // its labels change without a new task
+			w.dirty.addNetwork(ev.ID)
 		}
 	case "daemon":
-		if ev.action == "reload" {
+		if ev.Action == "reload" {
 			w.relist.fire()
 		}
 	}
 }
 
-func (w *watcher) observeContainer(ev event, now time.Time) {
-	if ev.id == "" {
+func (w *watcher) observeContainer(ev engine.Event, now time.Time) {
+	if ev.ID == "" {
 		return
 	}
-	action, _, _ := strings.Cut(ev.action, ":")
+	action, _, _ := strings.Cut(ev.Action, ":")
 	if ignoredActions[action] || strings.HasPrefix(action, "exec_") {
 		return
 	}
@@ -55,27 +57,27 @@ func (w *watcher) observeContainer(ev event, now time.Time) {
 	case "start", "unpause", "rename":
 		m.fast = true
 	case "health_status":
-		m.fast = !ev.podman // Podman sends one per probe
+		m.fast = !ev.Podman // Podman sends one per probe
 	case "die", "died":
-		ev.action = "die"
-		m.fast, m.acts = true, []event{ev.Brief()}
+		ev.Action = "die"
+		m.fast, m.acts = true, []engine.Event{ev.Brief()}
 	case "destroy", "remove":
-		ev.action = "destroy"
-		m.fast, m.acts = true, []event{ev.Brief()}
+		ev.Action = "destroy"
+		m.fast, m.acts = true, []engine.Event{ev.Brief()}
 	case "create":
 		m = change{created: true}
 	case "oom", "stop":
-		m.acts = []event{ev.Brief()}
+		m.acts = []engine.Event{ev.Brief()}
 	case "pause":
-		m.fast, m.acts = true, []event{ev.Brief()}
+		m.fast, m.acts = true, []engine.Event{ev.Brief()}
 	case "kill":
 		// Only some signals stop the container; see stopSignal.
-		m = change{fromEvent: true, fast: true, acts: []event{ev.Brief()}}
+		m = change{fromEvent: true, fast: true, acts: []engine.Event{ev.Brief()}}
 	}
-	if w.clock.inFuture(time.Unix(0, ev.stamp)) { // the engine repeats such events at each connection
+	if w.clock.InFuture(time.Unix(0, ev.Stamp)) { // the engine repeats such events at each connection
 		m.acts = nil
 	}
-	w.dirty.add(ev.id, m, now)
+	w.dirty.add(ev.ID, m, now)
 }
 
 // seenEvents remembers the last events that had an effect, so that a repeated one has none.
@@ -89,8 +91,8 @@ type eventKey struct {
 const seenSize = 1024 // events are remembered until so many others have come
 
 // isNew reports whether ev was not seen before, and remembers it.
-func (s *seenEvents) isNew(ev *event) bool {
-	k := eventKey{ev.id, ev.action + ev.attrs["signal"], ev.stamp}
+func (s *seenEvents) isNew(ev *engine.Event) bool {
+	k := eventKey{ev.ID, ev.Action + ev.Attrs["signal"], ev.Stamp}
 	if s.newer[k] || s.older[k] {
 		return false
 	}

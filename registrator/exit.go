@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"berth/registrator/internal/engine"
 	"berth/registrator/internal/process"
 )
 
@@ -23,8 +24,8 @@ func (s *state) watchExit(pid int, id string) *os.File {
 			return
 		}
 		now := time.Now()
-		ev := event{kind: "container", action: "exit", id: id, stamp: now.UnixNano(), at: now}
-		s.dirty.add(id, change{fromEvent: true, fast: true, inspect: true, acts: []event{ev}}, now)
+		ev := engine.Event{Kind: "container", Action: "exit", ID: id, Stamp: now.UnixNano(), At: now}
+		s.dirty.add(id, change{fromEvent: true, fast: true, inspect: true, acts: []engine.Event{ev}}, now)
 	})
 	return f
 }

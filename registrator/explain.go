@@ -57,8 +57,8 @@ func (r *Registrator) excludes(rec *record) bool {
 func (r *Registrator) report(rec *record, sharedNames map[string]bool) berth.ContainerReport {
 	rep := berth.ContainerReport{Container: rec.id, Name: rec.name, State: "unknown", Ports: []berth.PortReport{}}
 	if c := rec.last; c != nil {
-		rep.Image, rep.State, rep.Health = c.Image, c.state.text(), c.state.health
-		rep.HealthInterval = berth.Duration(c.probeInterval)
+		rep.Image, rep.State, rep.Health = c.Image, c.State.Text(), c.State.Health
+		rep.HealthInterval = berth.Duration(c.ProbeInterval)
 	}
 	switch p := rec.phase.(type) {
 	case down:

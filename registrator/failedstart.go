@@ -7,6 +7,7 @@ import (
 
 	"berth/internal/backoff"
 	"berth/internal/problems"
+	"berth/registrator/internal/engine"
 )
 
 // The engine sends no event for a start that fails, and lists only running containers. So berth
@@ -23,9 +24,9 @@ func (rec *record) dormant(now time.Time) bool {
 	return !rec.dormantAt.IsZero() && !now.Before(rec.dormantAt) && rec.lastErr == nil && !rec.running()
 }
 
-func (s *state) planDormancy(rec *record, c *inspected, now time.Time) {
+func (s *state) planDormancy(rec *record, c *engine.Container, now time.Time) {
 	switch {
-	case c.state.running:
+	case c.State.Running:
 		rec.dormantAt = time.Time{}
 	case len(s.servicesOf(rec, c)) == 0:
 		rec.dormantAt = now
@@ -42,7 +43,7 @@ func (s *state) compareDormant(statuses allStatuses, now time.Time) {
 		status, exists := statuses[id]
 		switch {
 		case !rec.dormant(now):
-		case !exists || status.Exited && status.ExitCode != rec.last.state.exitCode:
+		case !exists || status.Exited && status.ExitCode != rec.last.State.ExitCode:
 			s.enqueue(id)
 		case status.ExitCode != 0 && len(rec.defs)+len(rec.lastDefs) > 0 && samples > 0:
 			samples--
@@ -59,37 +60,37 @@ func (s *state) awaitStart(id string, now time.Time) {
 }
 
 // judgeStart counts a failed start as a crash, once. c is the container's latest inspect.
-func (s *state) judgeStart(rec *record, c *inspected, now time.Time) {
-	if s.info.podman { // it keeps the errors of other commands in the same field
+func (s *state) judgeStart(rec *record, c *engine.Container, now time.Time) {
+	if s.info.Podman { // it keeps the errors of other commands in the same field
 		return
 	}
-	if c.state.running || c.state.dead {
+	if c.State.Running || c.State.Dead {
 		rec.ending.startError = ""
 		return
 	}
-	if c.state.startError == "" && c.state.status == "created" && !rec.dormant(now) { // it may wait for its dependencies
-		rec.retryAt = now.Add(min(max(now.Sub(c.created)/2, startPatience), s.cfg.FullInspect))
+	if c.State.StartError == "" && c.State.Status == "created" && !rec.dormant(now) { // it may wait for its dependencies
+		rec.retryAt = now.Add(min(max(now.Sub(c.Created)/2, startPatience), s.cfg.FullInspect))
 	}
-	if c.state.startError == "" || c.state.startError == rec.ending.startError {
+	if c.State.StartError == "" || c.State.StartError == rec.ending.startError {
 		return
 	}
-	rec.ending.startError = c.state.startError
+	rec.ending.startError = c.State.StartError
 	crash := s.crashes[rec.id]
 	if crash == nil {
 		crash = &problems.Crash{
-			ContainerID: rec.id, Container: c.Name, ExitCode: c.state.exitCode, Count: 1,
-			Since: now, Last: c.created, Services: s.servicesOf(rec, c),
+			ContainerID: rec.id, Container: c.Name, ExitCode: c.State.ExitCode, Count: 1,
+			Since: now, Last: c.Created, Services: s.servicesOf(rec, c),
 		}
-		if c.state.finished.After(c.created) {
-			crash.Last = c.state.finished
+		if c.State.Finished.After(c.Created) {
+			crash.Last = c.State.Finished
 		}
-		if len(crash.Services) == 0 || c.OneOff() || c.autoRemove || s.hasSuccessor(crash) {
+		if len(crash.Services) == 0 || c.OneOff() || c.AutoRemove || s.hasSuccessor(crash) {
 			return
 		}
 		s.addCrash(crash, c)
 	}
-	crash.Dismissed = crash.Dismissed && strings.HasSuffix(crash.StartError, c.state.startError)
-	crash.StartError = s.lostAtStart(c) + c.state.startError
+	crash.Dismissed = crash.Dismissed && strings.HasSuffix(crash.StartError, c.State.StartError)
+	crash.StartError = s.lostAtStart(c) + c.State.StartError
 	s.save.fire()
 }
 
@@ -105,7 +106,7 @@ func (s *state) hasSuccessor(crash *problems.Crash) bool {
 
 // findFailedStarts has the loop inspect the containers that their restart policy could not start
 // while berth was away, as at a boot. A starting engine answers only after it has tried them all.
-func (w *watcher) findFailedStarts(ctx context.Context, eng *engine) error {
+func (w *watcher) findFailedStarts(ctx context.Context, eng *engine.Client) error {
 	for !w.sawStopped {
 		err := eng.EachFailedRestart(ctx, func(id string) {
 			w.dirty.add(id, change{inspect: true, evenUnknown: true}, time.Now())

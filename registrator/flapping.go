@@ -3,6 +3,8 @@ package registrator
 import (
 	"slices"
 	"time"
+
+	"berth/registrator/internal/engine"
 )
 
 const (
@@ -14,9 +16,9 @@ const (
 
 // noteStart counts a new run of a container. In a crash loop, each start after the third within a minute delays the
 // registration longer. A restart that somebody asked for begins a new count, as a new container does.
-func (s *state) noteStart(rec *record, c *inspected, now time.Time) {
+func (s *state) noteStart(rec *record, c *engine.Container, now time.Time) {
 	// Only a restart policy counts its starts. A supervisor such as systemd starts a crashed container as a user would.
-	if crashed := rec.ending.crashedAt.After(rec.ending.stopped); c.restarts == 0 && !crashed {
+	if crashed := rec.ending.crashedAt.After(rec.ending.stopped); c.Restarts == 0 && !crashed {
 		rec.starts = nil
 	}
 	rec.ending.crashedAt, rec.delayed = time.Time{}, time.Time{}

@@ -6,6 +6,7 @@ import (
 
 	"berth"
 	"berth/internal/dockerapi"
+	"berth/registrator/internal/engine"
 )
 
 // A dockerd that restarts with live-restore reports every HEALTHCHECK as starting until its next probe, although the
@@ -33,24 +34,24 @@ type health struct {
 }
 
 // updateHealth takes the status from an inspect of the running container.
-func (rec *record) updateHealth(c *inspected, now time.Time) {
+func (rec *record) updateHealth(c *engine.Container, now time.Time) {
 	if rec.health.Started != c.Started {
 		rec.health = health{}
 	}
-	last, status := rec.health.Status, c.state.health
+	last, status := rec.health.Status, c.State.Health
 	if status == healthStarting && last != "" {
 		status = last
 		// In the start period Docker does not count the failures of a starting container, and so sends no event.
-		if last == healthy && c.probesFail {
+		if last == healthy && c.ProbesFail {
 			status = unhealthy
-		} else if last == healthy && now.Sub(c.state.started) < c.startPeriod {
+		} else if last == healthy && now.Sub(c.State.Started) < c.StartPeriod {
 			rec.retryAt = earliest(rec.retryAt, now.Add(healthPoll))
 		}
 	}
 	if status == last {
 		return
 	}
-	output := c.state.healthOutput[:min(len(c.state.healthOutput), healthOutputBytes)]
+	output := c.State.HealthOutput[:min(len(c.State.HealthOutput), healthOutputBytes)]
 	stalled := last == healthy && strings.HasPrefix(output, dockerapi.HealthTimeout)
 	rec.health = health{Started: c.Started, Status: status, Output: output, Stalled: stalled}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth/internal/problems"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -23,10 +24,10 @@ const (
 type result struct {
 	id    string
 	seq   uint64 // number of the inspect, for record.validFrom
-	eng   *engine
-	c     *inspected
-	owner *inspected // the container whose network it uses; nil: it has its own
-	chain []string   // IDs of the owners on the way, the last one is owner
+	eng   *engine.Client
+	c     *engine.Container
+	owner *engine.Container // the container whose network it uses; nil: it has its own
+	chain []string          // IDs of the owners on the way, the last one is owner
 	// trouble says why the network of owner cannot be used.
 	trouble string
 	err     error
@@ -79,7 +80,7 @@ func (r *Registrator) dispatch(ctx context.Context) {
 
 // examine inspects container id and the owners of its network, and runs the -tags template, which may fetch URLs. A panic
 // makes only this inspect fail.
-func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res result) {
+func (r *Registrator) examine(ctx context.Context, eng *engine.Client, id string) (res result) {
 	defer func() {
 		if p := recover(); p != nil {
 			res = result{err: fmt.Errorf("reading the container failed: %v", p)}
@@ -89,7 +90,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 	if err != nil {
 		return result{err: err}
 	}
-	if err := eng.addSiblings(ctx, c); err != nil {
+	if err := eng.AddSiblings(ctx, c); err != nil {
 		return result{err: err}
 	}
 	r.convertTimes(c)
@@ -107,7 +108,7 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 		}
 		next, err := eng.Inspect(ctx, ref)
 		switch {
-		case errors.Is(err, errGone):
+		case errors.Is(err, engine.ErrGone):
 			res.trouble = problems.NetworkOwner + labels.ShortID(ref) + " is gone"
 			return res
 		case err != nil:
@@ -128,10 +129,10 @@ func (r *Registrator) examine(ctx context.Context, eng *engine, id string) (res 
 	return res
 }
 
-func (r *Registrator) convertTimes(c *inspected) {
+func (r *Registrator) convertTimes(c *engine.Container) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var last *inspected
+	var last *engine.Container
 	if rec := r.state.records[c.ID]; rec != nil {
 		last = rec.last
 	}
@@ -141,7 +142,7 @@ func (r *Registrator) convertTimes(c *inspected) {
 // newLifetime describes the run that an inspect shows. last is the one before it, or nil.
 func (s *state) newLifetime(res *result, last *lifetime) *lifetime {
 	life := &lifetime{c: res.c, network: cmp.Or(res.owner, res.c), trouble: res.trouble}
-	if life.trouble == "" && life.network.Disconnected(s.info.dockerMajor()) {
+	if life.trouble == "" && life.network.Disconnected(s.info.DockerMajor()) {
 		life.trouble = "the container" + labels.InNoNetwork
 		if res.owner != nil {
 			life.trouble = problems.NetworkOwner + res.owner.Name + labels.InNoNetwork
@@ -158,11 +159,11 @@ func (s *state) newLifetime(res *result, last *lifetime) *lifetime {
 
 // ownerTrouble says why c cannot be reached by the network of owner, or "". A network ends with its owner: containers
 // that had joined it are cut off until they start again.
-func ownerTrouble(c, owner *inspected) string {
+func ownerTrouble(c, owner *engine.Container) string {
 	switch {
-	case !owner.state.up():
+	case !owner.State.Up():
 		return problems.NetworkOwner + owner.Name + " is not running"
-	case c.state.up() && !owner.state.finished.IsZero() && owner.state.started.After(c.state.started):
+	case c.State.Up() && !owner.State.Finished.IsZero() && owner.State.Started.After(c.State.Started):
 		return problems.NetworkOwner + owner.Name + " has restarted, this container has not"
 	}
 	return ""

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/internal/dockerapi"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -28,21 +29,21 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		if first {
 			s.noteEnding(rec, ev, now)
 		}
-		if p, ok := rec.phase.(*unseen); ok && ev.action == "exit" {
+		if p, ok := rec.phase.(*unseen); ok && ev.Action == "exit" {
 			s.endUnseen(rec, p, now)
 			s.outdateInspects(rec)
 		}
 		p, ok := rec.phase.(*running)
-		if first && !ok && ev.action == "kill" {
+		if first && !ok && ev.Action == "kill" {
 			rec.earlyKill = ev
 		}
-		if !first || !ok || !ev.at.After(p.c.state.started) {
-			m.inspect = m.inspect || ev.action != "kill"
+		if !first || !ok || !ev.At.After(p.c.State.Started) {
+			m.inspect = m.inspect || ev.Action != "kill"
 			continue
 		}
-		switch ev.action {
+		switch ev.Action {
 		case "die", "destroy", "exit":
-			if p.death != nil && ev.action != "die" {
+			if p.death != nil && ev.Action != "die" {
 				continue
 			}
 			p.death = &death{seen: now, code: -1}
@@ -53,7 +54,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 			if p.death.code >= 0 || s.deregisterMode(p.lifetime) == labels.DeregisterAlways {
 				p.death.final = now.Add(dieConfirm)
 			}
-			if p.stop == nil && ev.action != "exit" { // at an exit the engine knows nothing yet
+			if p.stop == nil && ev.Action != "exit" { // at an exit the engine knows nothing yet
 				p.death.hold = now.Add(dieHold)
 			}
 			s.outdateInspects(rec)
@@ -83,7 +84,7 @@ func (s *state) applyResult(res *result, now time.Time) {
 	s.stats.update(func(st *Stats) {
 		st.Inspects++
 		st.InspectSeconds += res.took.Seconds()
-		if res.err != nil && !errors.Is(res.err, errGone) {
+		if res.err != nil && !errors.Is(res.err, engine.ErrGone) {
 			st.InspectErrors++
 		}
 	})
@@ -95,13 +96,13 @@ func (s *state) applyResult(res *result, now time.Time) {
 		return
 	}
 	if rec == nil {
-		if errors.Is(res.err, errGone) {
+		if errors.Is(res.err, engine.ErrGone) {
 			return
 		}
 		rec = s.record(res.id)
 	}
 	switch {
-	case errors.Is(res.err, errGone):
+	case errors.Is(res.err, engine.ErrGone):
 		s.gone(rec, now)
 	case res.err != nil:
 		s.inspectFailed(rec, res, now)
@@ -179,8 +180,8 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	s.addresses.move(rec.last, c)
 	s.noteMember(c.ID, c)
 	c.LeftOut = s.loaded && !s.synced && rec.last == nil && len(rec.defs) == 0
-	c.keepSiblings(rec.last)
-	if rec.last == nil && !c.state.up() {
+	c.KeepSiblings(rec.last)
+	if rec.last == nil && !c.State.Up() {
 		s.filterRestored(rec, c)
 	}
 	s.planDormancy(rec, c, now)
@@ -191,20 +192,20 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	s.judgeStart(rec, c, now)
 	p, isRunning := rec.phase.(*running)
 	switch {
-	case c.state.up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit:
+	case c.State.Up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit:
 		// The event is later than the start of this run, so this answer is out of date.
 		p.death.stale++
 		p.death.final = time.Time{}
 		rec.retryAt = now.Add(retryPause(p.death.stale))
-	case c.state.up():
+	case c.State.Up():
 		s.updateRunning(rec, res, now)
 	case rec.stoppingInPodman() && isRunning && p.death == nil:
 		s.beginStop(rec, p, now, time.Time{})
-	case !c.state.restarting:
+	case !c.State.Restarting:
 		s.exited(rec, now)
 	default:
 		grace := s.cfg.RestartGrace
-		if c.restarts >= loopRestarts && grace == time.Minute { // Docker's longest pause, after which the start takes time too
+		if c.Restarts >= loopRestarts && grace == time.Minute { // Docker's longest pause, after which the start takes time too
 			grace += 15 * time.Second
 		}
 		if _, waits := rec.phase.(*restarting); rec.phase != (down{}) && (!waits || hasRun) {
@@ -230,13 +231,13 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 		s.changed = s.changed || len(rec.taken) > 0 // rec may get these service IDs now
 		p = &running{}
 		rec.enter(p)
-		p.exit = s.watchExit(c.state.pid, c.ID)
+		p.exit = s.watchExit(c.State.PID, c.ID)
 	}
 	if p.stop != nil && p.stop.until.IsZero() {
 		p.stop = nil
 		s.log.Info("container did not stop, back in service", "container", labels.ShortID(rec.id), "name", rec.name)
 	}
-	p.lifetime, p.death, p.paused, p.refused = life, nil, c.state.paused, false
+	p.lifetime, p.death, p.paused, p.refused = life, nil, c.State.Paused, false
 	rec.updateHealth(c, now)
 	s.rebuild(rec, p)
 	rec.ending.starting = s.isStarting(rec, &p.settings)
@@ -255,11 +256,11 @@ type portWait struct {
 
 // awaitPorts asks for another inspect when ports are to be published and are not: Docker Desktop shows them some time
 // after the start.
-func (s *state) awaitPorts(rec *record, c *inspected, now time.Time) bool {
+func (s *state) awaitPorts(rec *record, c *engine.Container, now time.Time) bool {
 	if rec.ports.started != c.Started {
 		rec.ports = portWait{started: c.Started}
 	}
-	if !c.lacksPorts() || rec.ports.tries == len(portPauses) {
+	if !c.LacksPorts() || rec.ports.tries == len(portPauses) {
 		return false
 	}
 	rec.retryAt = now.Add(portPauses[rec.ports.tries])
@@ -274,7 +275,7 @@ var portPauses = []time.Duration{100 * time.Millisecond, 250 * time.Millisecond,
 func (s *state) ended(rec *record) *lifetime {
 	l := rec.lifetime()
 	if l == nil {
-		l = &lifetime{c: &inspected{}}
+		l = &lifetime{c: &engine.Container{}}
 		if rec.last != nil {
 			l.c, l.settings.Lifecycle = rec.last, s.read(rec, rec.last, rec.last).Lifecycle
 		}
@@ -298,8 +299,8 @@ func (s *state) exited(rec *record, now time.Time) {
 		s.down(rec)
 		return
 	}
-	if code < 0 && !rec.last.state.up() {
-		code = rec.last.state.exitCode
+	if code < 0 && !rec.last.State.Up() {
+		code = rec.last.State.ExitCode
 	}
 	end := &kept{lifetime: s.ended(rec), why: fmt.Sprintf("exited with code %d", max(code, 0)), since: since}
 	switch mode := s.deregisterMode(end.lifetime); {
@@ -357,12 +358,12 @@ func (s *state) setChain(rec *record, chain []string) {
 }
 
 // inspectSiblings asks for an inspect of the containers that depend on one that has started.
-func (s *state) inspectSiblings(started *inspected) {
-	if started.pod == "" && started.ComposeLabel("service") == "" {
+func (s *state) inspectSiblings(started *engine.Container) {
+	if started.PodID == "" && started.ComposeLabel("service") == "" {
 		return
 	}
 	for id, rec := range s.records {
-		if rec.running() && rec.last.siblingOf(started) {
+		if rec.running() && rec.last.SiblingOf(started) {
 			s.enqueue(id)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	hostsockets "berth/internal/host/sockets"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
+	"berth/registrator/internal/engine"
 	"berth/registrator/internal/lostaddr"
 	"berth/registrator/internal/process"
 	"berth/registrator/labels"
@@ -91,10 +92,10 @@ func (s *state) addSockets(left map[labels.Socket]bool, rec *record, own func() 
 
 // sharesHost reports whether this process is known to see the interfaces on which the container's ports are published.
 func (s *state) sharesHost(p *running) bool {
-	if self := s.info.self; self != nil {
-		return self.Mode == "host" && !s.info.rootless
+	if self := s.info.Self; self != nil {
+		return self.Mode == "host" && !s.info.Rootless
 	}
-	return p.exit != nil || process.InCgroup(p.c.state.pid, p.c.ID) // kernels before 5.10 cannot watch the process
+	return p.exit != nil || process.InCgroup(p.c.State.PID, p.c.ID) // kernels before 5.10 cannot watch the process
 }
 
 // lostOutput says that the instance's address is lost, or returns "". Until the address has been examined, the verdict in
@@ -126,12 +127,12 @@ func (s *state) withoutLost(rec *record, in labels.Instance) *labels.Instance {
 }
 
 // lostAtStart introduces the error of a start that has failed for a lost address, as after a reboot, or returns "".
-func (s *state) lostAtStart(c *inspected) string {
+func (s *state) lostAtStart(c *engine.Container) string {
 	const cause = "cannot assign requested address"
 	own := hostsockets.HostAddrs()
-	bridged := s.info.self != nil && s.info.self.Mode != "host"
+	bridged := s.info.Self != nil && s.info.Self.Mode != "host"
 	seesHost := !bridged && slices.Contains(own, cmp.Or(s.nodeAddr, s.nodeAddr6))
-	if !seesHost || !strings.Contains(c.state.startError, cause) {
+	if !seesHost || !strings.Contains(c.State.StartError, cause) {
 		return ""
 	}
 	for _, at := range slices.Concat(slices.Collect(maps.Values(c.Wanted))...) {

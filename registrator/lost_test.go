@@ -76,7 +76,7 @@ func TestLost_OnlyALabelKeepsAStoppedContainerSaved(t *testing.T) {
 		inspect(r, web("c", 1000, label))
 		hostHas(t, r, "192.0.2.1")
 		stopped := web("c", 1000, label)
-		stopped.state.running = false
+		stopped.State.Running = false
 		testutil.Equal(t, inspect(r, stopped).worthSaving(), saved)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -74,10 +75,10 @@ func (rec *record) vitals() *vitals {
 
 // lifetime is one run of a container, from its start to its end.
 type lifetime struct {
-	c        *inspected
-	network  *inspected // whose ports and addresses lead to the container: c, or the owner of its network
-	usable   *inspected // network when it could last be used; nil: never
-	trouble  string     // why network cannot be used
+	c        *engine.Container
+	network  *engine.Container // whose ports and addresses lead to the container: c, or the owner of its network
+	usable   *engine.Container // network when it could last be used; nil: never
+	trouble  string            // why network cannot be used
 	settings labels.Result
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"berth/internal/backoff"
+	"berth/registrator/internal/engine"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 type stillRunning map[string]bool
 
 // pollStops looks for stopping containers: podman stop sends no event until the process has ended.
-func (w *watcher) pollStops(ctx context.Context, eng *engine) error {
+func (w *watcher) pollStops(ctx context.Context, eng *engine.Client) error {
 	for pause := stopPollEvery; backoff.Sleep(ctx, pause) == nil; {
 		began := time.Now()
 		ids, err := eng.ListNotStopping(ctx)
@@ -42,5 +43,5 @@ func (s *state) inspectStopping(ids stillRunning) {
 }
 
 func (rec *record) stoppingInPodman() bool {
-	return rec != nil && rec.last != nil && rec.last.state.Stopping()
+	return rec != nil && rec.last != nil && rec.last.State.Stopping()
 }

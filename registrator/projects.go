@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"berth/internal/problems"
+	"berth/registrator/internal/engine"
 )
 
 // projects has the containers of Compose projects, running or not. Docker answers their names only while they run, and
@@ -136,18 +137,18 @@ func (m *projectMember) inOneOf(networks []string) bool {
 }
 
 // learn takes note of an inspect, and reports whether docker.json has to be written.
-func (p *projects) learn(c *inspected) (changed bool) {
+func (p *projects) learn(c *engine.Container) (changed bool) {
 	label := func(name string) string { return strings.ToLower(c.ComposeLabel(name)) }
 	if label("project") == "" || label("service") == "" {
 		return false
 	}
 	m := &projectMember{Project: label("project"), Names: []string{label("service")}}
 	if label("oneoff") != "true" { // whose name is random
-		m.Names = sortedSet(m.Names, c.aliases)
+		m.Names = sortedSet(m.Names, c.Aliases)
 	}
-	if c.state.up() {
+	if c.State.Up() {
 		m.running = &problems.ComposeContainer{
-			Name: c.Name, Names: m.Names, Started: c.stamps.started, DNS: c.dns, Search: c.dnsSearch,
+			Name: c.Name, Names: m.Names, Started: c.Stamps.Started, DNS: c.DNS, Search: c.DNSSearch,
 		}
 	}
 	for _, n := range c.Networks {
@@ -159,7 +160,7 @@ func (p *projects) learn(c *inspected) (changed bool) {
 		service, _, _ := strings.Cut(dependency, ":")
 		m.Expects = append(m.Expects, service)
 	}
-	m.Expects = sortedSet(m.Expects, c.links)
+	m.Expects = sortedSet(m.Expects, c.Links)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/engine"
 	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
@@ -16,8 +17,8 @@ import (
 type record struct {
 	id, name string
 	phase    phase
-	last     *inspected // result of the last inspect; nil: none has succeeded
-	removed  bool       // the engine no longer has the container
+	last     *engine.Container // result of the last inspect; nil: none has succeeded
+	removed  bool              // the engine no longer has the container
 	health   health
 	defs     []berth.ServiceDefinition
 	lastDefs []berth.ServiceDefinition // the last defs that were not empty
@@ -38,7 +39,7 @@ type record struct {
 	retryAt   time.Time
 	dormantAt time.Time // see dormant; zero: it runs
 	ports     portWait
-	earlyKill *event // the last signal that came while the container was not known to run
+	earlyKill *engine.Event // the last signal that came while the container was not known to run
 	ending    ending
 }
 
@@ -80,12 +81,12 @@ func (rec *record) mayServe() bool {
 
 func (rec *record) startedAt() time.Time {
 	if l := rec.lifetime(); l != nil {
-		return l.c.state.started
+		return l.c.State.Started
 	}
 	if p, ok := rec.phase.(*unseen); ok {
 		return p.started
 	}
-	return cmp.Or(rec.last, &inspected{}).state.started
+	return cmp.Or(rec.last, &engine.Container{}).State.Started
 }
 
 // settle does what time has made due for rec, brings its definitions up to date and sets its timer.

@@ -19,6 +19,7 @@ import (
 	"berth/internal/flap"
 	"berth/internal/problems"
 	"berth/internal/signal"
+	"berth/registrator/internal/engine"
 	"berth/registrator/internal/proxyprobe"
 	"berth/registrator/labels"
 )
@@ -48,7 +49,7 @@ type shared struct {
 	log       *slog.Logger
 	changes   flap.Log // of instances
 	labels    *labels.Reader
-	clock     *engineClock
+	clock     *engine.Clock
 	stats     counters
 	addresses addressBook
 	dirty     *dirtySet
@@ -86,13 +87,13 @@ func New(cfg Config) (*Registrator, error) {
 	if cfg.DataDir, err = datadir.Resolve(cfg.DataDir, false); err != nil {
 		return nil, fmt.Errorf("registrator: %w", err)
 	}
-	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings, clock: newClock(),
+	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings, clock: engine.NewClock(),
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
 	sh.news, sh.newSocket = newTrigger(), newTrigger()
 	sh.addresses.changed = cfg.AddressChanged
 	sh.changes.Logger = sh.log
 	sh.loadTopology()
-	dial := connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: cfg.Tags != "" || cfg.AllowTagTemplates}
+	dial := engine.Connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: cfg.Tags != "" || cfg.AllowTagTemplates}
 	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: dial},
 		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh)}, nil
 }
@@ -179,12 +180,12 @@ func (r *Registrator) Trouble() error {
 	defer r.mu.Unlock()
 	err := r.state.lostErr
 	switch {
-	case r.state.eng != nil || err == nil || r.state.engineID == "" && errors.Is(err, errNoSocket):
+	case r.state.eng != nil || err == nil || r.state.engineID == "" && errors.Is(err, engine.ErrNoSocket):
 		return nil
-	case remedy(err) == "":
+	case engine.Remedy(err) == "":
 		return fmt.Errorf("Docker does not answer: %w", err)
 	}
-	return fmt.Errorf("Docker does not answer: %w; %s", err, remedy(err))
+	return fmt.Errorf("Docker does not answer: %w; %s", err, engine.Remedy(err))
 }
 
 // Findings implements problems.Source.

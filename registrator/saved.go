@@ -14,6 +14,7 @@ import (
 	"berth/internal/datadir/disk"
 	"berth/internal/host/boot"
 	"berth/internal/problems"
+	"berth/registrator/internal/engine"
 	"berth/registrator/internal/process"
 )
 
@@ -108,7 +109,7 @@ func (r *Registrator) loadOwned() error {
 
 // filterRestored applies this agent's rules for metadata to the instances from docker.json. A container that has ended
 // may keep them for good.
-func (s *state) filterRestored(rec *record, c *inspected) {
+func (s *state) filterRestored(rec *record, c *engine.Container) {
 	defs := slices.Clone(rec.defs)
 	for i := range defs {
 		defs[i].Meta = s.labels.FilterMeta(&c.Container, defs[i].Meta)
@@ -175,7 +176,7 @@ func (r *Registrator) owned() owned {
 	defer r.mu.Unlock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()
 	if f.Booted = r.state.booted; !r.state.connectedAt.IsZero() {
-		f.Booted = r.clock.stamp(boot.Began)
+		f.Booted = r.clock.Stamp(boot.Began)
 	}
 	for id, rec := range r.state.records {
 		if rec.worthSaving() {

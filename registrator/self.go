@@ -8,17 +8,18 @@ import (
 	"time"
 
 	hostsockets "berth/internal/host/sockets"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
 // followSelf reads all settings again when berth's own container has joined or left a network.
-func (s *state) followSelf(c *inspected, now time.Time) {
-	if c.ID != s.cfg.Container || !c.state.up() {
+func (s *state) followSelf(c *engine.Container, now time.Time) {
+	if c.ID != s.cfg.Container || !c.State.Up() {
 		return
 	}
 	s.addresses.setOwn(c.Networks)
-	if s.info.self == nil || !reflect.DeepEqual(s.info.self.Networks, c.Networks) {
-		s.info.self = &c.Networking
+	if s.info.Self == nil || !reflect.DeepEqual(s.info.Self.Networks, c.Networks) {
+		s.info.Self = &c.Networking
 		s.rebuildAll(now)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	hostsockets "berth/internal/host/sockets"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -28,7 +29,7 @@ func (s *state) rebuild(rec *record, p *running) {
 
 // read returns what the settings of c ask for, with the addresses and ports of network. A panic costs this container
 // only, which is left out until it changes.
-func (s *state) read(rec *record, c, network *inspected) (out labels.Result) {
+func (s *state) read(rec *record, c, network *engine.Container) (out labels.Result) {
 	defer func() {
 		if p := recover(); p != nil {
 			s.stats.update(func(st *Stats) { st.Panics++ })
@@ -54,8 +55,8 @@ func (s *state) logDropped(rec *record, dropped []string) {
 
 // host describes this host for the reader of labels, which does no I/O itself.
 func (s *state) host() labels.Host {
-	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
-		Docker: s.info.dockerMajor(), Podman: s.info.podman, Detached: s.info.detachesNetwork(), Self: s.info.self,
+	return labels.Host{Node: s.cfg.Node, Engine: s.engineID, Rootless: s.info.Rootless, IPv4: s.nodeAddr, IPv6: s.nodeAddr6,
+		Docker: s.info.DockerMajor(), Podman: s.info.Podman, Detached: s.info.DetachesNetwork(), Self: s.info.Self,
 		Interface: interfaceAddrs, Bridges: bridgeAddrs, Has: hostsockets.IsHost}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"berth/internal/problems"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -49,8 +50,8 @@ type state struct {
 
 // engineState is what is known of the engine.
 type engineState struct {
-	eng         *engine // nil: not connected
-	info        engineInfo
+	eng         *engine.Client // nil: not connected
+	info        engine.Info
 	engineID    string // the last one known, also from docker.json
 	lostErr     error
 	lostAt      time.Time
@@ -171,10 +172,10 @@ func (s *state) handle(m any, now time.Time) {
 }
 
 func (s *state) engineConnected(m connected, now time.Time) {
-	if s.engineID != "" && m.info.id != "" && m.info.id != s.engineID && len(s.records) > 0 {
+	if s.engineID != "" && m.info.ID != "" && m.info.ID != s.engineID && len(s.records) > 0 {
 		s.holdUntil = now.Add(engineHold)
 		s.log.Warn("another docker engine answers, waiting before the services of containers that it does not know are removed",
-			"engine", m.info.id, "before", s.engineID, "wait", engineHold)
+			"engine", m.info.ID, "before", s.engineID, "wait", engineHold)
 	}
 	if s.connectedAt.IsZero() { // the times from docker.json could not be converted without the engine's clock
 		for _, crash := range s.crashes {
@@ -182,25 +183,25 @@ func (s *state) engineConnected(m connected, now time.Time) {
 		}
 	}
 	s.eng, s.info, s.lostErr, s.connectedAt = m.eng, m.info, nil, now
-	if m.info.id != "" {
-		s.engineID = m.info.id
+	if m.info.ID != "" {
+		s.engineID = m.info.ID
 	}
-	s.log.Info("docker is connected", "engine", s.engineID, "version", m.info.version, "api", m.info.api,
-		"podman", m.info.podman, "rootless", m.info.rootless, "containers", len(m.list))
+	s.log.Info("docker is connected", "engine", s.engineID, "version", m.info.Version, "api", m.info.API,
+		"podman", m.info.Podman, "rootless", m.info.Rootless, "containers", len(m.list))
 	if !s.synced {
 		s.firstPass = map[string]bool{}
 	}
 	s.rememberList(m.list, now)
 	s.fullAt = now
 	for _, l := range m.list {
-		s.firstInspect(l.id)
+		s.firstInspect(l.ID)
 	}
 	for id, rec := range s.records {
 		rec.failures, rec.retryAt = 0, time.Time{}
 		if v := rec.vitals(); v != nil {
 			v.refused = false
 		}
-		if !rec.dormant(now) || rec.last.hasRestartPolicy { // an engine that starts may fail to start it
+		if !rec.dormant(now) || rec.last.HasRestartPolicy { // an engine that starts may fail to start it
 			s.firstInspect(id)
 		}
 	}
@@ -222,11 +223,11 @@ func (s *state) checkSynced() {
 }
 
 // rememberList stores a list for the next comparison, and returns the keys of the previous one.
-func (s *state) rememberList(list []listed, now time.Time) map[string]string {
+func (s *state) rememberList(list []engine.Listed, now time.Time) map[string]string {
 	before := s.keys
 	s.keys = make(map[string]string, len(list))
 	for _, l := range list {
-		s.keys[l.id] = l.key
+		s.keys[l.ID] = l.Key
 	}
 	s.listAt = now
 	for id, t := range s.lastEvents {
@@ -238,7 +239,7 @@ func (s *state) rememberList(list []listed, now time.Time) map[string]string {
 }
 
 // compareList finds the containers to be inspected: those that differ from the previous list or from what is registered.
-func (s *state) compareList(list []listed, now time.Time) {
+func (s *state) compareList(list []engine.Listed, now time.Time) {
 	lastAt := s.listAt
 	before := s.rememberList(list, now)
 	full := now.Sub(s.fullAt) >= s.cfg.FullInspect
@@ -257,14 +258,14 @@ func (s *state) compareList(list []listed, now time.Time) {
 		}
 	}
 	for _, l := range list {
-		key, known := before[l.id]
-		rec := s.records[l.id]
+		key, known := before[l.ID]
+		rec := s.records[l.ID]
 		switch {
-		case !known || key != l.key || rec.missedRestart(l.startedAfter):
-			suspect(l.id)
-			s.enqueue(l.id)
+		case !known || key != l.Key || rec.missedRestart(l.StartedAfter):
+			suspect(l.ID)
+			s.enqueue(l.ID)
 		case full || rec == nil || !rec.running():
-			s.enqueue(l.id)
+			s.enqueue(l.ID)
 		}
 	}
 	for id := range before {
@@ -284,7 +285,7 @@ func (s *state) compareList(list []listed, now time.Time) {
 
 // missedRestart reports whether the list shows a later start than the one that is known.
 func (rec *record) missedRestart(startedAfter time.Time) bool {
-	return rec != nil && rec.lifetime() != nil && rec.lifetime().c.stamps.started.Add(uptimeSlack).Before(startedAfter)
+	return rec != nil && rec.lifetime() != nil && rec.lifetime().c.Stamps.Started.Add(uptimeSlack).Before(startedAfter)
 }
 
 // countMissed counts changes that no event announced. After several within ten minutes it asks for a new connection.

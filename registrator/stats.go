@@ -82,7 +82,7 @@ func (r *Registrator) Stats() Stats {
 	out.InFlight, out.Dirty, out.Containers = len(r.state.inflight), r.dirty.depth(), map[string]int{}
 	for _, rec := range r.state.records {
 		if rec.last != nil {
-			out.Containers[rec.last.state.text()]++
+			out.Containers[rec.last.State.Text()]++
 		}
 	}
 	return out

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
@@ -14,9 +15,9 @@ import (
 const outputStoppingUnhealthy = berth.OutputStopping + ", not healthy"
 
 // stopSignal makes the instances critical when ev asks the container to stop.
-func (s *state) stopSignal(rec *record, p *running, ev *event, now time.Time) {
+func (s *state) stopSignal(rec *record, p *running, ev *engine.Event, now time.Time) {
 	sig := ev.Signal()
-	if hold := p.c.holdAfter(sig); hold > 0 && !p.c.shadows("signal") {
+	if hold := p.c.HoldAfter(sig); hold > 0 && !p.c.Shadows("signal") {
 		s.beginStop(rec, p, now, now.Add(hold), "signal", sig)
 	}
 }
@@ -47,9 +48,9 @@ func (s *state) resumeStop(rec *record, p *running, now time.Time) {
 	}
 	if len(rec.defs) > 0 && rec.defs[0].Meta[berth.MetaStarted] == p.c.Started &&
 		slices.ContainsFunc(rec.defs[0].Checks, stopping) {
-		s.beginStop(rec, p, now, now.Add(p.c.holdAfter(SignalKill)))
+		s.beginStop(rec, p, now, now.Add(p.c.HoldAfter(engine.SignalKill)))
 	}
-	if ev := rec.earlyKill; ev != nil && ev.at.After(p.c.state.started) {
+	if ev := rec.earlyKill; ev != nil && ev.At.After(p.c.State.Started) {
 		s.stopSignal(rec, p, ev, now)
 	}
 	rec.earlyKill = nil

@@ -42,7 +42,7 @@ func (rec *record) clues() clues {
 		return p.clues
 	case *running:
 		if p.exit != nil {
-			c.PID = p.c.state.pid
+			c.PID = p.c.State.PID
 		}
 		*c.Probe, c.Proxies = p.probeAddress(), map[string]string{}
 		for name, gate := range rec.gates {
@@ -71,7 +71,7 @@ func (s *state) restore(f *owned) {
 		}
 		if len(c.Services) > 0 {
 			stamp, _ := time.Parse(time.RFC3339Nano, c.Services[0].Meta[berth.MetaStarted]) // zero if docker.json lacks it
-			p.started = s.clock.started(stamp, p.PID, id)
+			p.started = s.clock.Started(stamp, p.PID, id)
 		}
 		if p.Probe == nil {
 			guess := s.guessProbe(c.Services, f.Bridges)

@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/internal/testkit/testutil"
+	"berth/registrator/internal/engine"
 	"berth/registrator/internal/process"
 )
 
@@ -24,7 +25,7 @@ func TestStored_ProcessIsWatched(t *testing.T) {
 	}
 	testutil.NoError(t, f.Close())
 	start := func() *state {
-		s := newState(&shared{log: slog.New(slog.DiscardHandler), dirty: newDirtySet(), clock: newClock()})
+		s := newState(&shared{log: slog.New(slog.DiscardHandler), dirty: newDirtySet(), clock: engine.NewClock()})
 		s.restore(&owned{Init: process.InitName(), Containers: map[string]ownedContainer{
 			id: {Services: []berth.ServiceDefinition{{ID: "web"}}, clues: clues{PID: cmd.Process.Pid}},
 		}})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/registrator/internal/engine"
 )
 
 // topology is what DNS must know about the engine besides the registered containers: its bridge networks and its Compose
@@ -39,12 +40,12 @@ var errBridgesRefused = errors.New("docker does not list its networks, so DNS ma
 	"address that leads to a container of this host: allow NETWORKS in the socket proxy")
 
 // notice takes note of an event. It never waits.
-func (t *topology) notice(ev event) {
+func (t *topology) notice(ev engine.Event) {
 	switch {
-	case ev.kind == "container" && ev.InProject() &&
-		(ev.action == "create" || ev.action == "destroy" || ev.action == "remove"):
-		t.members.Store(ev.id, true)
-	case ev.kind == "network" && (ev.podman || ev.action != "connect" && ev.action != "disconnect"):
+	case ev.Kind == "container" && ev.InProject() &&
+		(ev.Action == "create" || ev.Action == "destroy" || ev.Action == "remove"):
+		t.members.Store(ev.ID, true)
+	case ev.Kind == "network" && (ev.Podman || ev.Action != "connect" && ev.Action != "disconnect"):
 		t.networksStale.Store(true) // Podman 4 reports only connections
 	default:
 		return
@@ -54,7 +55,7 @@ func (t *topology) notice(ev event) {
 
 // followTopology keeps the topology current until the connection ends. The loop's inspects tell it about containers that
 // start and stop. What a socket proxy denies stays unknown.
-func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineInfo) error {
+func (w *watcher) followTopology(ctx context.Context, eng *engine.Client, info engine.Info) error {
 	all := time.NewTimer(0)
 	defer all.Stop()
 	for {
@@ -82,8 +83,8 @@ func (w *watcher) followTopology(ctx context.Context, eng *engine, info engineIn
 	}
 }
 
-func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo) error {
-	list, refused, err := eng.listBridges(ctx)
+func (w *watcher) listBridges(ctx context.Context, eng *engine.Client, info engine.Info) error {
+	list, refused, err := eng.ListBridges(ctx)
 	if err != nil {
 		if refused && !w.bridgesRefused.Swap(true) {
 			w.log.Warn("docker does not list its networks", "remedy", "allow NETWORKS in the socket proxy")
@@ -91,7 +92,7 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 		return err
 	}
 	w.bridgesRefused.Store(false)
-	next := &berth.Bridges{Engine: info.id, List: list}
+	next := &berth.Bridges{Engine: info.ID, List: list}
 	if !reflect.DeepEqual(next, w.bridges.Load()) { // a new pointer empties DNS's cache
 		w.bridges.Store(next)
 		w.save.fire()
@@ -100,9 +101,9 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine, info engineInfo)
 }
 
 // listAll catches up with stopped containers that were created, changed or removed without an event.
-func (w *watcher) listAll(ctx context.Context, eng *engine) error {
+func (w *watcher) listAll(ctx context.Context, eng *engine.Client) error {
 	unlisted := w.projects.all() // before the list, which lacks containers that are newer
-	list, err := eng.listAll(ctx)
+	list, err := eng.ListAll(ctx)
 	if err != nil {
 		return err
 	}
@@ -121,9 +122,9 @@ func (w *watcher) listAll(ctx context.Context, eng *engine) error {
 	return err
 }
 
-func (w *watcher) inspectMember(ctx context.Context, eng *engine, id string) error {
+func (w *watcher) inspectMember(ctx context.Context, eng *engine.Client, id string) error {
 	c, err := eng.Inspect(ctx, id)
-	if err == nil || errors.Is(err, errGone) {
+	if err == nil || errors.Is(err, engine.ErrGone) {
 		w.noteMember(id, c)
 		return nil
 	}
@@ -131,7 +132,7 @@ func (w *watcher) inspectMember(ctx context.Context, eng *engine, id string) err
 }
 
 // noteMember tells the projects about a container; c is nil if it was removed.
-func (s *shared) noteMember(id string, c *inspected) {
+func (s *shared) noteMember(id string, c *engine.Container) {
 	if c == nil && s.projects.forget(id) || c != nil && s.projects.learn(c) {
 		s.save.fire()
 	}

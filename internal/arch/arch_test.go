@@ -22,7 +22,7 @@ var components = []string{"registrator", "agent", "store", "dnsproxy", "httpapi"
 
 // confined names the only places (folder, or folder/file.go) where a module may be imported.
 var confined = map[string][]string{
-	"github.com/docker/docker":            {"registrator/engine.go", "registrator/compose.go", "registrator/image.go", "registrator/podman.go", "registrator/routing.go", "registrator/swarm.go", "agent/check/docker.go", "internal/dockerapi/errors.go", "cmd/berth/internal/explaincmd/waitengine.go"},
+	"github.com/docker/docker":            {"registrator/internal/engine", "agent/check/docker.go", "internal/dockerapi/errors.go", "cmd/berth/internal/explaincmd/waitengine.go"},
 	"github.com/hashicorp/raft":           {"store/consensus", "store/fsm", "store/internal/featuretest", "store/leader/autopilot.go"},
 	"github.com/hashicorp/raft-wal":       {"store/consensus"},
 	"github.com/hashicorp/raft-autopilot": {"store/consensus/servers.go", "store/leader/autopilot.go"},

@@ -57,6 +57,7 @@ var siblings = map[string]map[string][]string{
 	},
 	"registrator": {
 		"proxyprobe": {"proxylabels"},
+		"engine":     {"process", "proxylabels"},
 	},
 	"cmd/berth": {
 		"cli":        {"hostinit"},

@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 //lint:file-ignore SA1019 engines and Podman of before API 1.22 still say it the old way
 
@@ -12,23 +12,23 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
-// event is the part of an engine event that is used.
-type event struct {
-	kind   string // container, network, daemon
-	action string
-	id     string // of the actor
-	attrs  map[string]string
-	stamp  int64     // engine clock, nanoseconds
-	at     time.Time // by the monotonic clock
-	podman bool      // of Podman
+// Event is the part of an engine event that is used.
+type Event struct {
+	Kind   string // container, network, daemon
+	Action string
+	ID     string // of the actor
+	Attrs  map[string]string
+	Stamp  int64     // engine clock, nanoseconds
+	At     time.Time // by the monotonic clock
+	Podman bool      // of Podman
 }
 
 // watchedActions are the events that the engine is asked for. The exec_* events of health probes would be far too many.
 var watchedActions = []string{"create", "start", "die", "destroy", "kill", "stop", "restart", "pause", "unpause", "oom", "rename",
 	"update", "health_status", "connect", "disconnect", "remove", "reload"}
 
-// events passes events to put until the stream ends, and returns why. ready is called when the engine has answered.
-func (e *engine) events(ctx context.Context, since time.Time, ready func(), put func(event)) error {
+// Events passes events to put until the stream ends, and returns why. ready is called when the engine has answered.
+func (e *Client) Events(ctx context.Context, since time.Time, ready func(), put func(Event)) error {
 	opts := events.ListOptions{Since: fmt.Sprintf("%d.%09d", since.Unix(), since.Nanosecond())}
 	if !e.podman.Load() { // Podman before 4.4 has another name for "die" in filters
 		args := filters.NewArgs()
@@ -47,12 +47,12 @@ func (e *engine) events(ctx context.Context, since time.Time, ready func(), put 
 		select {
 		case m := <-msgs:
 			ev := toEvent(&m)
-			stamp := time.Unix(0, ev.stamp)
-			if lag := time.Since(e.clock.steady(stamp)); (lag - usualLag).Abs() > clockSlack {
-				_ = e.ping(ctx) // its Date tells a late event from a step of the clock
-				usualLag = time.Since(e.clock.steady(stamp))
+			stamp := time.Unix(0, ev.Stamp)
+			if lag := time.Since(e.clock.Steady(stamp)); (lag - usualLag).Abs() > clockSlack {
+				_ = e.Ping(ctx) // its Date tells a late event from a step of the clock
+				usualLag = time.Since(e.clock.Steady(stamp))
 			}
-			ev.podman, ev.at = e.podman.Load(), e.clock.steady(stamp)
+			ev.Podman, ev.At = e.podman.Load(), e.clock.Steady(stamp)
 			put(ev)
 		case err := <-errs:
 			return err
@@ -60,23 +60,23 @@ func (e *engine) events(ctx context.Context, since time.Time, ready func(), put 
 	}
 }
 
-func toEvent(m *events.Message) event {
-	ev := event{kind: string(m.Type), action: string(m.Action), id: m.Actor.ID, attrs: m.Actor.Attributes, stamp: m.TimeNano}
-	if ev.action == "" {
-		ev.action = m.Status // Podman's older dialect has only this one
+func toEvent(m *events.Message) Event {
+	ev := Event{Kind: string(m.Type), Action: string(m.Action), ID: m.Actor.ID, Attrs: m.Actor.Attributes, Stamp: m.TimeNano}
+	if ev.Action == "" {
+		ev.Action = m.Status // Podman's older dialect has only this one
 	}
-	if ev.id == "" {
-		ev.id = m.ID // likewise
+	if ev.ID == "" {
+		ev.ID = m.ID // likewise
 	}
-	if ev.stamp == 0 {
-		ev.stamp = m.Time * int64(time.Second)
+	if ev.Stamp == 0 {
+		ev.Stamp = m.Time * int64(time.Second)
 	}
 	return ev
 }
 
-// shadows reports whether the container has a label of one of these names. The attributes of an event contain the labels:
+// Shadows reports whether the container has a label of one of these names. The attributes of an event contain the labels:
 // a label replaces the attribute of the same name.
-func (c *inspected) shadows(names ...string) bool {
+func (c *Container) Shadows(names ...string) bool {
 	for _, n := range names {
 		if _, ok := c.Labels[n]; ok {
 			return true
@@ -87,27 +87,27 @@ func (c *inspected) shadows(names ...string) bool {
 
 // WithholdsEvents reports whether a stream that was requested with since misses new events. Podman applies since to those
 // too, which matters when its clock has been set back.
-func (e *engine) WithholdsEvents(since time.Time) bool {
-	return e.podman.Load() && e.clock.stamp(time.Now()).Before(since)
+func (e *Client) WithholdsEvents(since time.Time) bool {
+	return e.podman.Load() && e.clock.Stamp(time.Now()).Before(since)
 }
 
 // Brief returns the event without the attributes that no method reads, all labels of the container among them.
-func (ev event) Brief() event {
+func (ev Event) Brief() Event {
 	attrs := map[string]string{}
 	for _, k := range []string{"signal", "exitCode", "containerExitCode"} {
-		if v, ok := ev.attrs[k]; ok {
+		if v, ok := ev.Attrs[k]; ok {
 			attrs[k] = v
 		}
 	}
-	ev.attrs = attrs
+	ev.Attrs = attrs
 	return ev
 }
 
 // ExitCode returns the exit code in a die event of container c, if it is known. Podman has another name for the attribute.
-func (ev *event) ExitCode(c *inspected) (int, bool) {
+func (ev *Event) ExitCode(c *Container) (int, bool) {
 	names := []string{"exitCode", "containerExitCode"}
 	for _, k := range names {
-		if n, err := strconv.Atoi(ev.attrs[k]); err == nil && !c.shadows(names...) {
+		if n, err := strconv.Atoi(ev.Attrs[k]); err == nil && !c.Shadows(names...) {
 			return n, true
 		}
 	}
@@ -115,4 +115,4 @@ func (ev *event) ExitCode(c *inspected) (int, bool) {
 }
 
 // Signal returns the number of the signal in a kill event, or 0.
-func (ev *event) Signal() int { return signalNumber(ev.attrs["signal"]) }
+func (ev *Event) Signal() int { return signalNumber(ev.Attrs["signal"]) }

@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -18,7 +18,7 @@ type imageSettings struct {
 }
 
 // image returns the settings of an image, or nil if the engine does not show them.
-func (e *engine) image(ctx context.Context, id string) (*imageSettings, error) {
+func (e *Client) image(ctx context.Context, id string) (*imageSettings, error) {
 	if image, known := e.images.get(id); known {
 		return image, nil
 	}
@@ -35,7 +35,7 @@ func (e *engine) image(ctx context.Context, id string) (*imageSettings, error) {
 }
 
 // addInherited notes which keys of c come from its image. Without the image, all count as the owner's.
-func (e *engine) addInherited(ctx context.Context, c *inspected, in *container.InspectResponse) error {
+func (e *Client) addInherited(ctx context.Context, c *Container, in *container.InspectResponse) error {
 	hasKeys := len(c.Env) > 0
 	for name := range c.Labels {
 		hasKeys = hasKeys || strings.HasPrefix(name, labels.KeyPrefix)

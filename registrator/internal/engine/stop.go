@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"cmp"
@@ -50,8 +50,8 @@ const (
 	stopSlack     = 5 * time.Second
 )
 
-// holdAfter is how long signal sig keeps the instances of c critical; 0: it does not ask to stop.
-func (c *inspected) holdAfter(sig int) time.Duration {
+// HoldAfter is how long signal sig keeps the instances of c critical; 0: it does not ask to stop.
+func (c *Container) HoldAfter(sig int) time.Duration {
 	switch {
 	case sig == cmp.Or(signalNumber(c.stopSignal), signals["TERM"]), sig == SignalKill:
 		if c.stopTimeout < 0 {
@@ -64,7 +64,7 @@ func (c *inspected) holdAfter(sig int) time.Duration {
 	return 0
 }
 
-func (c *inspected) stopTime() time.Duration {
+func (c *Container) stopTime() time.Duration {
 	return min(time.Duration(c.stopTimeout), endlessStop/time.Second)*time.Second + stopSlack
 }
 

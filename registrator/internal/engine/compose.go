@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -17,7 +17,7 @@ const composePrefix = "com.docker.compose."
 
 // dropImageProject removes Compose's labels from a container that has them only from its image.
 // Compose v2 puts project and service into the images that it builds; docker commit keeps all.
-func (e *engine) dropImageProject(ctx context.Context, c *inspected, imageID string) error {
+func (e *Client) dropImageProject(ctx context.Context, c *Container, imageID string) error {
 	label := c.ComposeLabel
 	if label("service") == "" || label("image") == imageID && imageID != "" {
 		return nil
@@ -47,7 +47,7 @@ func (e *engine) dropImageProject(ctx context.Context, c *inspected, imageID str
 
 // addRegular finds a regular container of a one-off's service, running or not. What the two have
 // in common is from the Compose file, the rest from the command line.
-func (e *engine) addRegular(ctx context.Context, c *inspected) error {
+func (e *Client) addRegular(ctx context.Context, c *Container) error {
 	same := filters.NewArgs(filters.Arg("label", composePrefix+"oneoff=False"))
 	for _, name := range []string{composePrefix + "project", composePrefix + "service"} {
 		same.Add("label", name+"="+c.Labels[name])
@@ -59,7 +59,7 @@ func (e *engine) addRegular(ctx context.Context, c *inspected) error {
 	for i := range list {
 		other, err := e.inspect(ctx, list[i].ID)
 		switch {
-		case errors.Is(err, errGone):
+		case errors.Is(err, ErrGone):
 		case err != nil:
 			return err
 		case same.MatchKVList("label", other.Labels): // and not only its image
@@ -94,7 +94,7 @@ func dockerNames(in *container.InspectResponse) (aliases, links []string) {
 }
 
 // ComposeLabel returns the value of one of Compose's labels, such as project or service.
-func (c *inspected) ComposeLabel(name string) string { return c.Labels[composePrefix+name] }
+func (c *Container) ComposeLabel(name string) string { return c.Labels[composePrefix+name] }
 
 // InProject reports whether the event's container has the label of a Compose project.
-func (ev *event) InProject() bool { return ev.attrs[composePrefix+"project"] != "" }
+func (ev *Event) InProject() bool { return ev.Attrs[composePrefix+"project"] != "" }

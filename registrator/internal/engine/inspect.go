@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"cmp"
@@ -24,8 +24,8 @@ const (
 	healthLogSize  = 5                // the probes that Docker shows
 )
 
-// errGone means that the container does not exist any more.
-var errGone = errors.New("no such container")
+// ErrGone means that the container does not exist any more.
+var ErrGone = errors.New("no such container")
 
 // isGone reports whether err means that the container does not exist. Other errors 404 come from proxies. Podman answers
 // 500 while it removes a container.
@@ -35,17 +35,17 @@ func isGone(err error) bool {
 }
 
 // Inspect returns the container, or ErrGone. ref is an ID or a name.
-func (e *engine) Inspect(ctx context.Context, ref string) (*inspected, error) {
+func (e *Client) Inspect(ctx context.Context, ref string) (*Container, error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	return e.inspect(ctx, ref)
 }
 
-func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
+func (e *Client) inspect(ctx context.Context, ref string) (*Container, error) {
 	in, err := e.cli.ContainerInspect(ctx, ref)
 	if err != nil {
 		if isGone(err) {
-			return nil, errGone
+			return nil, ErrGone
 		}
 		return nil, err
 	}
@@ -54,11 +54,11 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 		return nil, err
 	}
 	c.readHealthcheck(&in)
-	c.stamps.created, _ = time.Parse(time.RFC3339Nano, in.Created)
-	c.stamps.started, _ = time.Parse(time.RFC3339Nano, in.State.StartedAt)
-	c.stamps.finished, _ = time.Parse(time.RFC3339Nano, in.State.FinishedAt)
-	c.restarts, c.autoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
-	c.hasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
+	c.Stamps.Created, _ = time.Parse(time.RFC3339Nano, in.Created)
+	c.Stamps.Started, _ = time.Parse(time.RFC3339Nano, in.State.StartedAt)
+	c.Stamps.Finished, _ = time.Parse(time.RFC3339Nano, in.State.FinishedAt)
+	c.Restarts, c.AutoRemove = in.RestartCount, in.HostConfig != nil && in.HostConfig.AutoRemove
+	c.HasRestartPolicy = in.HostConfig != nil && !in.HostConfig.RestartPolicy.IsNone()
 	if labels.IsImageID(c.Image) && in.Image != "" {
 		img, err := e.cli.ImageInspect(ctx, in.Image)
 		if e.transient(ctx, in.Image, err) {
@@ -74,7 +74,7 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	if err := e.addInherited(ctx, c, &in); err != nil {
 		return nil, err
 	}
-	if c.state.up() {
+	if c.State.Up() {
 		if err := e.addRouting(ctx, c); err != nil {
 			return nil, err
 		}
@@ -88,19 +88,19 @@ func (e *engine) inspect(ctx context.Context, ref string) (*inspected, error) {
 	return c, nil
 }
 
-func toContainer(in *container.InspectResponse) (*inspected, error) {
+func toContainer(in *container.InspectResponse) (*Container, error) {
 	if in.ContainerJSONBase == nil || in.ID == "" || in.State == nil || in.Config == nil {
 		return nil, errors.New("engine sent an incomplete container description")
 	}
-	c := &inspected{
+	c := &Container{
 		Container: labels.Container{
 			ID: in.ID, Name: strings.TrimPrefix(in.Name, "/"), Image: in.Config.Image, Hostname: in.Config.Hostname,
 			Env: serviceVariables(in.Config.Env), Labels: in.Config.Labels, Started: in.State.StartedAt,
 			Networking: labels.Networking{Wanted: map[labels.Port][]labels.Socket{}, Ports: map[labels.Port][]labels.Socket{}},
 		},
-		state: toState(in.State), stopSignal: in.Config.StopSignal, java: runsJava(in.Path, in.Config.Env),
+		State: toState(in.State), stopSignal: in.Config.StopSignal, java: runsJava(in.Path, in.Config.Env),
 	}
-	c.aliases, c.links = dockerNames(in)
+	c.Aliases, c.Links = dockerNames(in)
 	c.ProxyEnv = proxylabels.Variables(in.Config.Env)
 	if in.Config.StopTimeout != nil {
 		c.stopTimeout = *in.Config.StopTimeout
@@ -112,7 +112,7 @@ func toContainer(in *container.InspectResponse) (*inspected, error) {
 	}
 	if in.HostConfig != nil {
 		c.Mode = string(in.HostConfig.NetworkMode)
-		c.dns, c.dnsSearch = in.HostConfig.DNS, in.HostConfig.DNSSearch
+		c.DNS, c.DNSSearch = in.HostConfig.DNS, in.HostConfig.DNSSearch
 		for p, bs := range in.HostConfig.PortBindings {
 			if pp, ok := labels.ParsePort(string(p)); ok {
 				c.Wanted[pp] = []labels.Socket{}
@@ -165,20 +165,20 @@ func toSocket(ip, port, proto string) labels.Socket {
 	return labels.Socket{IP: labels.ParseAddr(ip), Port: labels.Port{Number: int(n), Proto: proto}}
 }
 
-func toState(s *container.State) containerState {
-	out := containerState{status: s.Status, running: s.Running, paused: s.Paused, restarting: s.Restarting,
-		dead: s.Dead, exitCode: s.ExitCode, pid: s.Pid, oomKilled: s.OOMKilled, startError: s.Error}
+func toState(s *container.State) State {
+	out := State{Status: s.Status, Running: s.Running, Paused: s.Paused, Restarting: s.Restarting,
+		Dead: s.Dead, ExitCode: s.ExitCode, PID: s.Pid, OOMKilled: s.OOMKilled, StartError: s.Error}
 	if s.Health != nil && s.Health.Status != "none" {
-		out.health = s.Health.Status
+		out.Health = s.Health.Status
 		if n := len(s.Health.Log); n > 0 && s.Health.Log[n-1] != nil {
-			out.healthOutput = s.Health.Log[n-1].Output
+			out.HealthOutput = s.Health.Log[n-1].Output
 		}
 	}
 	return out
 }
 
 // readHealthcheck adds what tells more about a HEALTHCHECK than its status.
-func (c *inspected) readHealthcheck(in *container.InspectResponse) {
+func (c *Container) readHealthcheck(in *container.InspectResponse) {
 	if in.State.Health == nil {
 		return
 	}
@@ -187,7 +187,7 @@ func (c *inspected) readHealthcheck(in *container.InspectResponse) {
 	first := len(probes) - min(cmp.Or(max(config.Retries, 0), healthRetries), healthLogSize)
 	passed := func(p *container.HealthcheckResult) bool { return p == nil || p.ExitCode == 0 }
 	if first >= 0 && !slices.ContainsFunc(probes[first:], passed) {
-		c.stamps.failing = probes[first].Start
+		c.Stamps.failing = probes[first].Start
 	}
-	c.startPeriod, c.probeInterval = config.StartPeriod, cmp.Or(config.Interval, healthInterval)
+	c.StartPeriod, c.ProbeInterval = config.StartPeriod, cmp.Or(config.Interval, healthInterval)
 }

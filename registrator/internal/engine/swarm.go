@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -26,14 +26,14 @@ const (
 )
 
 // addSwarm adds what the inspect of a container in a swarm lacks.
-func (e *engine) addSwarm(ctx context.Context, c *inspected) error {
+func (e *Client) addSwarm(ctx context.Context, c *Container) error {
 	if err := e.addGatewayBridge(ctx, c); err != nil {
 		return err
 	}
 	if c.Labels[swarmServiceID] == "" {
 		return nil
 	}
-	c.Task = &labels.Task{Starting: c.state.health == types.Starting}
+	c.Task = &labels.Task{Starting: c.State.Health == types.Starting}
 	if e.addService(ctx, c); c.Task.Inspected {
 		return nil
 	}
@@ -41,7 +41,7 @@ func (e *engine) addSwarm(ctx context.Context, c *inspected) error {
 }
 
 // addGatewayBridge finds the addresses by which a container in an overlay talks to its host.
-func (e *engine) addGatewayBridge(ctx context.Context, c *inspected) error {
+func (e *Client) addGatewayBridge(ctx context.Context, c *Container) error {
 	if !slices.ContainsFunc(c.Networks, labels.Network.Overlay) {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (e *engine) addGatewayBridge(ctx context.Context, c *inspected) error {
 }
 
 // addService adds the labels and the ingress ports of a task's service, which only a manager shows.
-func (e *engine) addService(ctx context.Context, c *inspected) {
+func (e *Client) addService(ctx context.Context, c *Container) {
 	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
 	// A worker logs an error for each request for a service. Engines before API 1.42 do not tell their role here.
@@ -84,7 +84,7 @@ func (e *engine) addService(ctx context.Context, c *inspected) {
 
 // addIngress reads a task's ports from the load balancer of the ingress network, which a worker shows too. A service is
 // there only while one of its tasks is healthy, and the protocols are not.
-func (e *engine) addIngress(ctx context.Context, c *inspected) error {
+func (e *Client) addIngress(ctx context.Context, c *Container) error {
 	i := slices.IndexFunc(c.Networks, labels.Network.RoutingMesh)
 	if i < 0 {
 		return nil
@@ -104,7 +104,7 @@ func (e *engine) addIngress(ctx context.Context, c *inspected) error {
 
 // keepTask keeps what an earlier inspect of the same run knew of the service. The engine stops telling it when the
 // swarm has no leader, and while the task stops.
-func (c *inspected) keepTask(last *inspected) {
+func (c *Container) keepTask(last *Container) {
 	if c.Task == nil || last.Task == nil || c.Task.Inspected {
 		return
 	}
@@ -115,6 +115,6 @@ func (c *inspected) keepTask(last *inspected) {
 
 // awaitsService reports whether another inspect will probably tell more about a task's service. Swarm adds a task to
 // the load balancer a moment after its start or its first passing HEALTHCHECK, without an event.
-func (c *inspected) awaitsService() bool {
+func (c *Container) awaitsService() bool {
 	return c.serviceLate || c.AwaitsIngress() && !c.Task.Starting
 }

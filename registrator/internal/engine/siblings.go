@@ -1,13 +1,13 @@
-package registrator
+package engine
 
 import (
 	"context"
 	"errors"
 )
 
-// addSiblings adds the other containers on which the settings of c depend.
-func (e *engine) addSiblings(ctx context.Context, c *inspected) error {
-	if !c.state.up() {
+// AddSiblings adds the other containers on which the settings of c depend.
+func (e *Client) AddSiblings(ctx context.Context, c *Container) error {
+	if !c.State.Up() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
@@ -24,9 +24,9 @@ func (e *engine) addSiblings(ctx context.Context, c *inspected) error {
 	return nil
 }
 
-// keepSiblings remembers the siblings that were removed since the last inspect, so that a one-off
+// KeepSiblings remembers the siblings that were removed since the last inspect, so that a one-off
 // or sidecar does not take the service's place in the middle of a redeploy.
-func (c *inspected) keepSiblings(last *inspected) {
+func (c *Container) KeepSiblings(last *Container) {
 	if last == nil || last.Started != c.Started {
 		return
 	}
@@ -36,16 +36,16 @@ func (c *inspected) keepSiblings(last *inspected) {
 		c.Regular = last.Regular
 	}
 	if len(c.Pod) < len(last.Pod) {
-		c.Pod, c.Infra, c.pod = last.Pod, last.Infra, last.pod
+		c.Pod, c.Infra, c.PodID = last.Pod, last.Infra, last.PodID
 	}
 }
 
-// siblingOf reports whether the settings of c depend on other: c is a one-off of its service, or
+// SiblingOf reports whether the settings of c depend on other: c is a one-off of its service, or
 // in its pod.
-func (c *inspected) siblingOf(other *inspected) bool {
+func (c *Container) SiblingOf(other *Container) bool {
 	same := func(name string) bool {
 		return c.Labels[composePrefix+name] == other.Labels[composePrefix+name]
 	}
-	return c.ID != other.ID && (c.pod != "" && c.pod == other.pod ||
+	return c.ID != other.ID && (c.PodID != "" && c.PodID == other.PodID ||
 		c.OneOff() && !other.OneOff() && same("project") && same("service"))
 }

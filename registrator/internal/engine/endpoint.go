@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -16,25 +16,25 @@ import (
 	"berth/internal/text/textfile"
 )
 
-// engineOptions say where the engine is, and how it is reached.
-type engineOptions struct {
+// Options say where the engine is, and how it is reached.
+type Options struct {
 	Host   string // "": as the docker command would choose
-	TLS    tlsFiles
+	TLS    TLS
 	Getenv func(string) string
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error) // nil: as usual
 }
 
-// tlsFiles are the PEM files for a TLS endpoint. Empty ones follow DOCKER_CERT_PATH.
-type tlsFiles struct {
+// TLS are the PEM files for a TLS endpoint. Empty ones follow DOCKER_CERT_PATH.
+type TLS struct {
 	CA, Cert, Key string
 	SkipVerify    bool
 }
 
-// findEngine decides which engine to use: that of the configuration, DOCKER_HOST, DOCKER_CONTEXT, the current context of
+// findEndpoint decides which engine to use: that of the configuration, DOCKER_HOST, DOCKER_CONTEXT, the current context of
 // the docker command, or else the first socket that exists. It is called for each connection, since a socket may appear
 // later.
-func findEngine(cfg *engineOptions) (engineEndpoint, error) {
-	ep := engineEndpoint{apiVersion: cfg.Getenv("DOCKER_API_VERSION")}
+func findEndpoint(cfg *Options) (endpoint, error) {
+	ep := endpoint{apiVersion: cfg.Getenv("DOCKER_API_VERSION")}
 	if cfg.Host != "" {
 		return hostEndpoint(cfg, ep, cfg.Host, "configuration")
 	}
@@ -60,10 +60,10 @@ func findEngine(cfg *engineOptions) (engineEndpoint, error) {
 // fromDefault is where the endpoint of a host without Docker comes from: nothing names one, and no socket exists.
 const fromDefault = "default"
 
-// errNoSocket means that the host has no engine at all.
-var errNoSocket = errors.New("no engine's socket exists on this host")
+// ErrNoSocket means that the host has no engine at all.
+var ErrNoSocket = errors.New("no engine's socket exists on this host")
 
-func sockets(cfg *engineOptions) []string {
+func sockets(cfg *Options) []string {
 	out := []string{"/var/run/docker.sock", "/tmp/docker.sock"}
 	run := cfg.Getenv("XDG_RUNTIME_DIR")
 	if run != "" {
@@ -77,7 +77,7 @@ func sockets(cfg *engineOptions) []string {
 }
 
 // hostEndpoint checks host, and adds TLS as the docker command does.
-func hostEndpoint(cfg *engineOptions, ep engineEndpoint, host, from string) (engineEndpoint, error) {
+func hostEndpoint(cfg *Options, ep endpoint, host, from string) (endpoint, error) {
 	if strings.HasPrefix(host, "/") {
 		host = "unix://" + host
 	}
@@ -101,18 +101,18 @@ func hostEndpoint(cfg *engineOptions, ep engineEndpoint, host, from string) (eng
 		certPath = dockerConfigDir(cfg)
 	}
 	switch {
-	case cfg.TLS != (tlsFiles{}):
+	case cfg.TLS != (TLS{}):
 		ep.tls = &cfg.TLS
 	case certPath != "":
-		ep.tls = &tlsFiles{CA: filepath.Join(certPath, "ca.pem"), Cert: filepath.Join(certPath, "cert.pem"),
+		ep.tls = &TLS{CA: filepath.Join(certPath, "ca.pem"), Cert: filepath.Join(certPath, "cert.pem"),
 			Key: filepath.Join(certPath, "key.pem"), SkipVerify: !verify}
 	case scheme == "https":
-		ep.tls = &tlsFiles{}
+		ep.tls = &TLS{}
 	}
 	return ep, nil
 }
 
-func dockerConfigDir(cfg *engineOptions) string {
+func dockerConfigDir(cfg *Options) string {
 	if d := cfg.Getenv("DOCKER_CONFIG"); d != "" {
 		return d
 	}
@@ -122,7 +122,7 @@ func dockerConfigDir(cfg *engineOptions) string {
 	return ""
 }
 
-func currentContext(cfg *engineOptions) string {
+func currentContext(cfg *Options) string {
 	b, err := os.ReadFile(filepath.Join(dockerConfigDir(cfg), "config.json"))
 	if err != nil {
 		return ""
@@ -142,7 +142,7 @@ func contextID(name string) string {
 }
 
 // contextEndpoint reads a context of the docker command. The name of its directory is a hash of its name.
-func contextEndpoint(cfg *engineOptions, ep engineEndpoint, name, from string) (engineEndpoint, error) {
+func contextEndpoint(cfg *Options, ep endpoint, name, from string) (endpoint, error) {
 	id := contextID(name)
 	dir := dockerConfigDir(cfg)
 	m, err := readContext(dir, id)
@@ -159,7 +159,7 @@ func contextEndpoint(cfg *engineOptions, ep engineEndpoint, name, from string) (
 	}
 	tlsDir := filepath.Join(dir, "contexts", "tls", id, "docker")
 	if _, serr := os.Stat(tlsDir); serr == nil && ep.tls == nil {
-		ep.tls = &tlsFiles{SkipVerify: d.SkipTLSVerify, CA: ifExists(tlsDir, "ca.pem"),
+		ep.tls = &TLS{SkipVerify: d.SkipTLSVerify, CA: ifExists(tlsDir, "ca.pem"),
 			Cert: ifExists(tlsDir, "cert.pem"), Key: ifExists(tlsDir, "key.pem")}
 	}
 	return ep, nil
@@ -173,15 +173,15 @@ func ifExists(dir, name string) string {
 	return p
 }
 
-// engineEndpoint is the address of an engine, and the option or variable from which it comes.
-type engineEndpoint struct {
+// endpoint is the address of an engine, and the option or variable from which it comes.
+type endpoint struct {
 	host       string
 	from       string
 	apiVersion string
-	tls        *tlsFiles // nil: no TLS
+	tls        *TLS // nil: no TLS
 }
 
-func (f *tlsFiles) load() (*tls.Config, error) {
+func (f *TLS) load() (*tls.Config, error) {
 	conf, err := agentclient.TLS{CAFile: f.CA, Cert: f.Cert, Key: f.Key, Verify: !f.SkipVerify}.Config()
 	if err != nil {
 		return nil, fmt.Errorf("docker TLS: %w", err)

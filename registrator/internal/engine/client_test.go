@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"errors"
@@ -27,12 +27,12 @@ func TestEngine_InspectKnowsWhenAContainerIsGone(t *testing.T) {
 			w.WriteHeader(c.status)
 			fmt.Fprintf(w, `{"message":%q}`, c.message)
 		}))
-		e, err := newEngine(engineEndpoint{host: "tcp://" + srv.Listener.Addr().String()}, &engineOptions{})
+		e, err := newClient(endpoint{host: "tcp://" + srv.Listener.Addr().String()}, &Options{})
 		testutil.NoError(t, err)
-		if _, err = e.inspect(t.Context(), "abc"); err == nil || errors.Is(err, errGone) != c.gone {
+		if _, err = e.inspect(t.Context(), "abc"); err == nil || errors.Is(err, ErrGone) != c.gone {
 			t.Errorf("%d %q: %v", c.status, c.message, err)
 		}
-		e.close()
+		e.Close()
 		srv.Close()
 	}
 }
@@ -47,8 +47,8 @@ func TestSignalNumber(t *testing.T) {
 
 // The attributes of an event contain the labels: a label must not pass for an attribute.
 func TestHostile_LabelsAsEventAttributes(t *testing.T) {
-	c := &inspected{Container: labels.Container{Labels: map[string]string{"exitCode": "0", "signal": "9"}}}
-	if !c.shadows("exitCode") || !c.shadows("signal") || c.shadows("other") {
+	c := &Container{Container: labels.Container{Labels: map[string]string{"exitCode": "0", "signal": "9"}}}
+	if !c.Shadows("exitCode") || !c.Shadows("signal") || c.Shadows("other") {
 		t.Error("labels named like attributes go unnoticed")
 	}
 }

@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"errors"
@@ -15,7 +15,7 @@ func TestCurrentContext_AsSaved(t *testing.T) {
 		dir := t.TempDir()
 		testutil.NoError(t, os.WriteFile(filepath.Join(dir, "config.json"), []byte(saved), 0o600))
 		env := map[string]string{"DOCKER_CONFIG": dir}
-		cfg := &engineOptions{Getenv: func(name string) string { return env[name] }}
+		cfg := &Options{Getenv: func(name string) string { return env[name] }}
 		testutil.Equal(t, currentContext(cfg), "remote")
 	})
 }
@@ -50,8 +50,8 @@ func TestFindEngine(t *testing.T) {
 		"odd scheme":      {engine: "consul://x", bad: "not supported"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cfg := engineOptions{Host: tc.engine, Getenv: func(k string) string { return tc.env[k] }}
-			ep, err := findEngine(&cfg)
+			cfg := Options{Host: tc.engine, Getenv: func(k string) string { return tc.env[k] }}
+			ep, err := findEndpoint(&cfg)
 			if tc.bad != "" {
 				if err == nil || !strings.Contains(err.Error(), tc.bad) {
 					t.Fatalf("error %v", err)

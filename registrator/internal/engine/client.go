@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -22,12 +22,12 @@ const (
 	pingTimeout    = 3 * time.Second
 )
 
-// engine is the client of one connection. Each connection has a new one, since the engine may have been replaced by
+// Client is the client of one connection. Each connection has a new one, since the engine may have been replaced by
 // another version.
-type engine struct {
+type Client struct {
 	cli    *client.Client
 	date   atomic.Int64 // Date header of the last answer, unix seconds
-	clock  *engineClock
+	clock  *Clock
 	detail bool // keep the inspect object for templates
 	podman atomic.Bool
 
@@ -39,7 +39,7 @@ type engine struct {
 
 type dateReader struct {
 	next http.RoundTripper
-	e    *engine
+	e    *Client
 }
 
 func (d dateReader) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -54,8 +54,8 @@ func (d dateReader) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// newEngine prepares a client; nothing is sent yet.
-func newEngine(ep engineEndpoint, opts *engineOptions) (*engine, error) {
+// newClient prepares a client; nothing is sent yet.
+func newClient(ep endpoint, opts *Options) (*Client, error) {
 	tr := &http.Transport{MaxIdleConns: 16, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute}
 	if ep.tls != nil {
 		conf, err := ep.tls.load()
@@ -79,32 +79,32 @@ func newEngine(ep engineEndpoint, opts *engineOptions) (*engine, error) {
 	case strings.HasPrefix(ep.host, "tcp:"):
 		tr.DialContext = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext
 	}
-	e := &engine{cli: cli, clock: new(engineClock), failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
+	e := &Client{cli: cli, clock: new(Clock), failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
 	hc.Transport = dateReader{tr, e} // replaces the tracing of Docker's library
 	return e, nil
 }
 
-// rawClient is the client of Docker's library.
-type rawClient = client.Client
+// RawClient is the client of Docker's library.
+type RawClient = client.Client
 
-// newRawClient returns a client for other parts of the agent. It connects when it is used.
-func newRawClient(opts engineOptions) (*rawClient, error) {
-	ep, err := findEngine(&opts)
+// NewRawClient returns a client for other parts of the agent. It connects when it is used.
+func NewRawClient(opts Options) (*RawClient, error) {
+	ep, err := findEndpoint(&opts)
 	if err != nil {
 		return nil, err
 	}
-	e, err := newEngine(ep, &opts)
+	e, err := newClient(ep, &opts)
 	if err != nil {
 		return nil, err
 	}
 	return e.cli, client.WithAPIVersionNegotiation()(e.cli)
 }
 
-// close releases the idle connections.
-func (e *engine) close() { _ = e.cli.Close() }
+// Close releases the idle connections.
+func (e *Client) Close() { _ = e.cli.Close() }
 
 // negotiate chooses the API version for this client.
-func (e *engine) negotiate(ctx context.Context) error {
+func (e *Client) negotiate(ctx context.Context) error {
 	p, err := e.cli.Ping(ctx)
 	if err != nil {
 		return err
@@ -113,8 +113,8 @@ func (e *engine) negotiate(ctx context.Context) error {
 	return nil
 }
 
-// ping returns nil if the engine responds in time.
-func (e *engine) ping(ctx context.Context) error {
+// Ping returns nil if the engine responds in time.
+func (e *Client) Ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	_, err := e.cli.Ping(ctx)
@@ -128,7 +128,7 @@ func unanswered(ctx context.Context, err error) bool {
 
 // transient reports whether a request for optional details is worth repeating, with the whole inspect or handshake.
 // Other errors leave the details out: socket proxies deny them, and a corrupt image fails for good.
-func (e *engine) transient(ctx context.Context, id string, err error) bool {
+func (e *Client) transient(ctx context.Context, id string, err error) bool {
 	if unanswered(ctx, err) {
 		return true
 	}

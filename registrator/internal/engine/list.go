@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -12,17 +12,17 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
-// listed is a row of the container list.
-type listed struct {
-	id, name string
+// Listed is a row of the container list.
+type Listed struct {
+	ID, name string
 	state    string
-	key      string // differs when something about the container has changed
+	Key      string // differs when something about the container has changed
 
-	startedAfter time.Time // earliest possible start, by the engine's clock; zero: not known
+	StartedAfter time.Time // earliest possible start, by the engine's clock; zero: not known
 }
 
-// list returns the running containers, with those that are paused or restarting.
-func (e *engine) list(ctx context.Context) ([]listed, error) {
+// List returns the running containers, with those that are paused or restarting.
+func (e *Client) List(ctx context.Context) ([]Listed, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	sums, err := e.cli.ContainerList(ctx, container.ListOptions{})
@@ -30,11 +30,11 @@ func (e *engine) list(ctx context.Context) ([]listed, error) {
 		return nil, err
 	}
 	now := time.Unix(e.date.Load(), 0)
-	out := make([]listed, 0, len(sums))
+	out := make([]Listed, 0, len(sums))
 	for i := range sums {
 		l := toListed(&sums[i])
 		if up, ok := maxUptime(sums[i].Status); ok && e.date.Load() > 0 {
-			l.startedAfter = now.Add(-up)
+			l.StartedAfter = now.Add(-up)
 		}
 		out = append(out, l)
 	}
@@ -50,8 +50,8 @@ type Summary struct {
 	ExitCode  int
 }
 
-// listAll returns all containers, as `docker ps -a` does.
-func (e *engine) listAll(ctx context.Context) ([]Summary, error) {
+// ListAll returns all containers, as `docker ps -a` does.
+func (e *Client) ListAll(ctx context.Context) ([]Summary, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	sums, err := e.cli.ContainerList(ctx, container.ListOptions{All: true})
@@ -65,7 +65,7 @@ func (e *engine) listAll(ctx context.Context) ([]Summary, error) {
 }
 
 // listExited returns the IDs of the containers that have run and do not any more.
-func (e *engine) listExited(ctx context.Context) (ids []string, err error) {
+func (e *Client) listExited(ctx context.Context) (ids []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	exited := filters.NewArgs(filters.Arg("status", "exited"))
@@ -102,8 +102,8 @@ func maxUptime(status string) (time.Duration, bool) {
 	return 0, false
 }
 
-func toListed(s *container.Summary) listed {
-	l := listed{id: s.ID, state: s.State}
+func toListed(s *container.Summary) Listed {
+	l := Listed{ID: s.ID, state: s.State}
 	if len(s.Names) > 0 {
 		l.name = strings.TrimPrefix(s.Names[0], "/")
 	}
@@ -126,17 +126,17 @@ func toListed(s *container.Summary) listed {
 	if _, after, ok := strings.Cut(s.Status, "("); ok && s.State == "running" {
 		health = after
 	}
-	l.key = strings.Join(append([]string{s.State, l.name, health}, parts...), "\x00")
+	l.Key = strings.Join(append([]string{s.State, l.name, health}, parts...), "\x00")
 	return l
 }
 
 // EachFailedRestart calls found for each stopped container that its restart policy could not start.
-func (e *engine) EachFailedRestart(ctx context.Context, found func(id string)) error {
+func (e *Client) EachFailedRestart(ctx context.Context, found func(id string)) error {
 	ids, err := e.listExited(ctx)
 	for _, id := range ids {
 		c, failure := e.Inspect(ctx, id)
 		switch {
-		case failure == nil && c.hasRestartPolicy && c.state.startError != "":
+		case failure == nil && c.HasRestartPolicy && c.State.StartError != "":
 			found(id)
 		case unanswered(ctx, failure): // an error for one container is no reason to read all again
 			return failure

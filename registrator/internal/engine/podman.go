@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -22,7 +22,7 @@ const (
 var errStatus = errors.New("the engine refused the request")
 
 // libpodURL is the base of Podman's own API. The Docker-compatible one does not show pods.
-func libpodURL(ep engineEndpoint) string {
+func libpodURL(ep endpoint) string {
 	u := url.URL{Scheme: "http", Host: client.DummyHost}
 	if host, err := client.ParseHostURL(ep.host); err == nil && host.Scheme == "tcp" {
 		u.Host, u.Path = host.Host, host.Path
@@ -33,11 +33,11 @@ func libpodURL(ep engineEndpoint) string {
 	return u.JoinPath(libpodPath).String()
 }
 
-func (e *engine) libpod(ctx context.Context, path string, into any) error {
+func (e *Client) libpod(ctx context.Context, path string, into any) error {
 	return e.getJSON(ctx, e.libpodURL, path, into)
 }
 
-func (e *engine) getJSON(ctx context.Context, base, path string, into any) error {
+func (e *Client) getJSON(ctx context.Context, base, path string, into any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (e *engine) getJSON(ctx context.Context, base, path string, into any) error
 
 // addPod finds the containers with which c shares the network of a pod. Those that do not run
 // count too: a sidecar does not become the service while the main container is down.
-func (e *engine) addPod(ctx context.Context, c *inspected) error {
+func (e *Client) addPod(ctx context.Context, c *Container) error {
 	var self struct {
 		Pod     string
 		IsInfra bool
@@ -67,16 +67,16 @@ func (e *engine) addPod(ctx context.Context, c *inspected) error {
 	if err := e.libpod(ctx, "/containers/"+c.ID+"/json", &self); err != nil {
 		return err
 	}
-	shares := func(c *inspected) bool { return c.Infra || strings.HasPrefix(c.Mode, "container:") }
+	shares := func(c *Container) bool { return c.Infra || strings.HasPrefix(c.Mode, "container:") }
 	if c.Infra = self.IsInfra; self.Pod == "" || !shares(c) {
 		return nil
 	}
-	c.pod = self.Pod
+	c.PodID = self.Pod
 	var pod struct {
 		InfraContainerID string
 		Containers       []struct{ ID string }
 	}
-	if err := e.libpod(ctx, "/pods/"+c.pod+"/json", &pod); err != nil {
+	if err := e.libpod(ctx, "/pods/"+c.PodID+"/json", &pod); err != nil {
 		return err
 	}
 	for _, member := range pod.Containers {
@@ -84,7 +84,7 @@ func (e *engine) addPod(ctx context.Context, c *inspected) error {
 			continue
 		}
 		other, err := e.inspect(ctx, member.ID)
-		if errors.Is(err, errGone) {
+		if errors.Is(err, ErrGone) {
 			continue
 		}
 		if err != nil {
@@ -99,7 +99,7 @@ func (e *engine) addPod(ctx context.Context, c *inspected) error {
 }
 
 // ListNotStopping returns the IDs of Podman's containers that run and have not been asked to stop.
-func (e *engine) ListNotStopping(ctx context.Context) (map[string]bool, error) {
+func (e *Client) ListNotStopping(ctx context.Context) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	var list []struct{ ID, State string }
@@ -112,4 +112,4 @@ func (e *engine) ListNotStopping(ctx context.Context) (map[string]bool, error) {
 }
 
 // Stopping reports whether Podman is stopping the container. Docker has no such status.
-func (s *containerState) Stopping() bool { return s.status == podmanStopping }
+func (s *State) Stopping() bool { return s.Status == podmanStopping }

@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 const gatewayModeOption = "com.docker.network.bridge.gateway_mode_"
 
 // addRouting completes the networks of c.
-func (e *engine) addRouting(ctx context.Context, c *inspected) error {
+func (e *Client) addRouting(ctx context.Context, c *Container) error {
 	for i := range c.Networks {
 		n := &c.Networks[i]
 		var known bool
@@ -38,9 +38,9 @@ func (e *engine) addRouting(ctx context.Context, c *inspected) error {
 	return nil
 }
 
-// listBridges returns the subnets of the engine's bridge networks, by name. refused reports that another try would
+// ListBridges returns the subnets of the engine's bridge networks, by name. refused reports that another try would
 // fail too, as behind a socket proxy.
-func (e *engine) listBridges(ctx context.Context) (list []berth.Bridge, refused bool, err error) {
+func (e *Client) ListBridges(ctx context.Context) (list []berth.Bridge, refused bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	networks, err := e.cli.NetworkList(ctx, network.ListOptions{})

@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import (
 	"cmp"
@@ -15,45 +15,45 @@ import (
 	"berth/registrator/labels"
 )
 
-// connector makes one connection after another to the engine.
-type connector struct {
-	Options engineOptions
-	Clock   *engineClock // outlasts the connections
-	Self    string       // ID of the container in which this process runs; "": none
-	Detail  bool         // inspects keep the engine's whole object, for templates
+// Connector makes one connection after another to the engine.
+type Connector struct {
+	Options Options
+	Clock   *Clock // outlasts the connections
+	Self    string // ID of the container in which this process runs; "": none
+	Detail  bool   // inspects keep the engine's whole object, for templates
 
 	failing *cache[time.Time] // of the last client, since a server error in the handshake ends its connection
 }
 
 // Connect finds the engine, negotiates the API version and asks who the engine is. The caller closes the client.
-func (c *connector) Connect(ctx context.Context) (*engine, engineInfo, error) {
-	ep, err := findEngine(&c.Options)
+func (c *Connector) Connect(ctx context.Context) (*Client, Info, error) {
+	ep, err := findEndpoint(&c.Options)
 	if err != nil {
-		return nil, engineInfo{}, err
+		return nil, Info{}, err
 	}
-	eng, err := newEngine(ep, &c.Options)
+	eng, err := newClient(ep, &c.Options)
 	if err != nil {
-		return nil, engineInfo{}, err
+		return nil, Info{}, err
 	}
 	eng.clock, eng.detail = c.Clock, c.Detail
 	info, err := c.handshake(ctx, eng, ep)
 	if err != nil {
-		eng.close()
-		return nil, engineInfo{}, err
+		eng.Close()
+		return nil, Info{}, err
 	}
 	return eng, info, nil
 }
 
-func (c *connector) handshake(ctx context.Context, eng *engine, ep engineEndpoint) (engineInfo, error) {
+func (c *Connector) handshake(ctx context.Context, eng *Client, ep endpoint) (Info, error) {
 	hctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if err := eng.negotiate(hctx); err != nil {
 		c.failing = nil
 		err = fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, c.dialError(ctx, ep, err))
 		if ep.from == fromDefault {
-			err = fmt.Errorf("%w: %w", errNoSocket, err)
+			err = fmt.Errorf("%w: %w", ErrNoSocket, err)
 		}
-		return engineInfo{}, err
+		return Info{}, err
 	}
 	c.failing = cmp.Or(c.failing, eng.failing)
 	eng.failing = c.failing
@@ -61,12 +61,12 @@ func (c *connector) handshake(ctx context.Context, eng *engine, ep engineEndpoin
 	if err != nil {
 		return info, fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, err)
 	}
-	info.self = eng.inspectSelf(ctx, c.Self)
+	info.Self = eng.inspectSelf(ctx, c.Self)
 	return info, nil
 }
 
 // dialError finds the reason behind the "Cannot connect" of Docker's library.
-func (c *connector) dialError(ctx context.Context, ep engineEndpoint, err error) error {
+func (c *Connector) dialError(ctx context.Context, ep endpoint, err error) error {
 	path, isUnix := strings.CutPrefix(ep.host, "unix://")
 	if !isUnix || c.Options.Dial != nil || ctx.Err() != nil {
 		return err
@@ -100,8 +100,8 @@ func dialUnix(path string) error {
 	return nil
 }
 
-// remedy says what the operator can do about err; "" when that is not known.
-func remedy(err error) string {
+// Remedy says what the operator can do about err; "" when that is not known.
+func Remedy(err error) string {
 	text := err.Error()
 	switch {
 	case errors.Is(err, fs.ErrPermission) || strings.Contains(text, "permission denied"):
@@ -119,7 +119,7 @@ func remedy(err error) string {
 
 // inspectSelf returns the networking of the container that this process runs in, or nil if the engine does not show it.
 // A failure does not end the connection: a later inspect shows the container too.
-func (e *engine) inspectSelf(ctx context.Context, id string) *labels.Networking {
+func (e *Client) inspectSelf(ctx context.Context, id string) *labels.Networking {
 	if id == "" {
 		return nil
 	}

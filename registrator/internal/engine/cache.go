@@ -1,4 +1,4 @@
-package registrator
+package engine
 
 import "sync"
 
