@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/limits"
 	"berth/internal/problems"
 	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
@@ -227,7 +228,7 @@ func (s *state) closeReplaced(c *engine.Container, services []string) {
 		return
 	}
 	for _, crash := range open {
-		s.crashes[crash.ContainerID].NotReplacedBy = remember(crash.NotReplacedBy, c.ID)
+		s.crashes[crash.ContainerID].NotReplacedBy = limits.Remember(crash.NotReplacedBy, c.ID)
 	}
 	namesake := slices.IndexFunc(open, func(crash problems.Crash) bool { return crash.Container == c.Name })
 	s.closeCrash(open[max(namesake, 0)].ContainerID)
@@ -237,7 +238,7 @@ func (s *state) closeReplaced(c *engine.Container, services []string) {
 func (s *state) reserveName(removed *problems.Crash) {
 	for _, other := range s.crashes {
 		if hasService(other, removed.Services) {
-			other.NotReplacedBy = remember(other.NotReplacedBy, removed.Container)
+			other.NotReplacedBy = limits.Remember(other.NotReplacedBy, removed.Container)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"berth/internal/problems"
 	"berth/registrator/internal/engine"
 	"berth/registrator/internal/process"
+	"berth/registrator/internal/projects"
 )
 
 const saveEvery = time.Second
@@ -30,8 +31,8 @@ type owned struct {
 	Crashes    []problems.Crash `json:",omitempty"` // 0.1.0 ignores them
 
 	// 0.2.0 ignores these.
-	Bridges  *berth.Bridges            `json:",omitempty"`
-	Projects map[string]*projectMember `json:",omitempty"` // by container ID
+	Bridges  *berth.Bridges              `json:",omitempty"`
+	Projects map[string]*projects.Member `json:",omitempty"` // by container ID
 
 	Init   string    `json:",omitempty"` // see process.InitName; 0.4.0 ignores it
 	Booted time.Time `json:",omitzero"`  // by the same clock as Crashes; 0.5.0 ignores it
@@ -122,7 +123,7 @@ func (s *state) filterRestored(rec *record, c *engine.Container) {
 func (s *shared) loadTopology() {
 	if f, ok, _ := readOwned(s.cfg.DataDir, nil); ok {
 		s.bridges.Store(f.Bridges)
-		s.projects.restore(f.Projects)
+		s.projects.Restore(f.Projects)
 	}
 }
 
@@ -171,7 +172,7 @@ func (r *Registrator) saveLoop(ctx context.Context) error {
 // owned returns what is to be saved.
 func (r *Registrator) owned() owned {
 	f := owned{Version: datadir.Docker.Version, BootID: boot.Current().Kernel, Node: r.cfg.Node, Containers: map[string]ownedContainer{}}
-	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.all(), process.InitName()
+	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.All(), process.InitName()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()

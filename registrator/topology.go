@@ -3,20 +3,25 @@ package registrator
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"berth"
+	"berth/internal/problems"
 	"berth/registrator/internal/engine"
+	"berth/registrator/internal/projects"
 )
 
 // topology is what DNS must know about the engine besides the registered containers: its bridge networks and its Compose
 // projects. Both are kept in docker.json, because at boot containers send queries before the engine answers.
 type topology struct {
 	bridges  atomic.Pointer[berth.Bridges]
-	projects projects
+	projects projects.Index
 
 	bridgesRefused atomic.Bool // the last response to a list of networks was an error
 
@@ -102,7 +107,7 @@ func (w *watcher) listBridges(ctx context.Context, eng *engine.Client, info engi
 
 // listAll catches up with stopped containers that were created, changed or removed without an event.
 func (w *watcher) listAll(ctx context.Context, eng *engine.Client) error {
-	unlisted := w.projects.all() // before the list, which lacks containers that are newer
+	unlisted := w.projects.All() // before the list, which lacks containers that are newer
 	list, err := eng.ListAll(ctx)
 	if err != nil {
 		return err
@@ -133,7 +138,37 @@ func (w *watcher) inspectMember(ctx context.Context, eng *engine.Client, id stri
 
 // noteMember tells the projects about a container; c is nil if it was removed.
 func (s *shared) noteMember(id string, c *engine.Container) {
-	if c == nil && s.projects.forget(id) || c != nil && s.projects.learn(c) {
+	if c == nil && s.projects.Forget(id) || c != nil && s.projects.Learn(c) {
 		s.save.fire()
 	}
 }
+
+// ProjectOf returns the Compose project whose container a client means by this name, or "": its own project, or one with
+// which it shares a network. byDocker reports whether Docker's resolver would answer the name for that client now.
+// The name is in lower case, without a final dot. ProjectOf may be called from any goroutine. A nil Registrator knows
+// no projects.
+func (r *Registrator) ProjectOf(client netip.Addr, name string) (project string, byDocker bool) {
+	if r == nil {
+		return "", false
+	}
+	found, known := r.addresses.m.Load(client.Unmap())
+	who, _ := found.(owner)
+	var networks []string
+	if bridges := r.Bridges(); bridges != nil {
+		ids := strings.Fields(who.networks)
+		for i := range bridges.List {
+			b := &bridges.List[i]
+			// Queries to a published port of the agent's container come from the gateway.
+			if b.Subnet.Contains(client.Unmap()) && client.Unmap() != b.Gateway || slices.ContainsFunc(ids, b.Is) {
+				networks = append(networks, b.Name)
+			}
+		}
+	}
+	return r.projects.Of(name, projects.Client{Known: known, Container: who.container, Networks: networks})
+}
+
+// ProjectsWith returns the Compose projects for which a name, in lower case, is one of their own.
+func (r *Registrator) ProjectsWith(name string) (found []string) { return r.projects.With(name) }
+
+// Projects returns the Compose projects of this host, by name.
+func (r *Registrator) Projects() (list []problems.ComposeProject) { return r.projects.List() }

@@ -1,31 +1,32 @@
-package registrator
+// Package projects knows the containers of Compose projects, running or not. Docker answers their names only while they
+// run, and otherwise forwards the query to berth, where another project may have registered the same name.
+package projects
 
 import (
 	"maps"
-	"net/netip"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"berth/internal/limits"
 	"berth/internal/problems"
 	"berth/registrator/internal/engine"
 )
 
-// projects has the containers of Compose projects, running or not. Docker answers their names only while they run, and
-// otherwise forwards the query to berth, where another project may have registered the same name.
-type projects struct {
-	mu       sync.RWMutex                // guards what follows
-	members  map[string]*projectMember   // by container ID
-	byName   map[string][]*projectMember // by each of Names
-	expected map[projectName]int         // how many members have the name in Expects
+// Index has the members of all projects on a host. Its zero value is empty, and its methods may be called from any goroutine.
+type Index struct {
+	mu       sync.RWMutex         // guards what follows
+	members  map[string]*Member   // by container ID
+	byName   map[string][]*Member // by each of Names
+	expected map[projectName]int  // how many members have the name in Expects
 }
 
 type projectName struct{ project, name string }
 
-// projectMember is a container of a Compose project. It is stored in docker.json, and never changed.
-type projectMember struct {
+// Member is a container of a Compose project. It is stored in docker.json, and never changed.
+type Member struct {
 	Project  string
 	Names    []string // under which Docker answers for it or once did, in lower case
 	Networks []string // by name: a container that has never run has no network IDs
@@ -36,45 +37,34 @@ type projectMember struct {
 	running *problems.ComposeContainer // nil while it is not known to run
 }
 
-// ProjectOf returns the Compose project whose container a client means by this name, or "": its own project, or one with
-// which it shares a network. byDocker reports whether Docker's resolver would answer the name for that client now.
-// The name is in lower case, without a final dot. ProjectOf may be called from any goroutine. A nil Registrator knows
-// no projects.
-func (r *Registrator) ProjectOf(client netip.Addr, name string) (project string, byDocker bool) {
-	if r == nil {
-		return "", false
-	}
-	found, known := r.addresses.m.Load(client.Unmap())
-	who, _ := found.(owner)
-	var networks []string
-	if bridges := r.Bridges(); bridges != nil {
-		ids := strings.Fields(who.networks)
-		for i := range bridges.List {
-			b := &bridges.List[i]
-			// Queries to a published port of the agent's container come from the gateway.
-			if b.Subnet.Contains(client.Unmap()) && client.Unmap() != b.Gateway || slices.ContainsFunc(ids, b.Is) {
-				networks = append(networks, b.Name)
-			}
-		}
-	}
-	p := &r.projects
+// Client is the sender of a DNS query.
+type Client struct {
+	Known     bool     // its address is that of an inspected container
+	Container string   // the ID of that container
+	Networks  []string // the names of the bridge networks from which the query may come
+}
+
+// Of returns the project whose container a client means by a name in lower case, or "": its own project, or one with which
+// it shares a network. byDocker reports whether Docker's resolver would answer the name for that client now.
+func (p *Index) Of(name string, from Client) (project string, byDocker bool) {
+	networks := slices.Clip(from.Networks)
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	var clients []*projectMember
-	if m := p.members[who.container]; m != nil && len(m.Networks) > 0 { // or Docker has no names for it
+	var clients []*Member
+	if m := p.members[from.Container]; m != nil && len(m.Networks) > 0 { // or Docker has no names for it
 		clients, networks = append(clients, m), append(networks, m.Networks...)
-	} else if !known {
+	} else if !from.Known {
 		clients = p.mayBeStarting(networks)
 	}
-	isNeighbour := func(m *projectMember) bool {
+	isNeighbour := func(m *Member) bool {
 		return m.running != nil && m.inOneOf(networks) && slices.Contains(m.running.Names, name)
 	}
 	return p.defining(name, clients, networks), slices.ContainsFunc(p.byName[name], isNeighbour)
 }
 
-// ProjectsWith returns the Compose projects for which a name, in lower case, is one of their own.
-func (r *Registrator) ProjectsWith(name string) (found []string) {
-	for _, m := range r.projects.all() {
+// With returns the Compose projects for which a name, in lower case, is one of their own.
+func (p *Index) With(name string) (found []string) {
+	for _, m := range p.All() {
 		if slices.Contains(m.Names, name) || slices.Contains(m.Expects, name) {
 			found = append(found, m.Project)
 		}
@@ -82,29 +72,29 @@ func (r *Registrator) ProjectsWith(name string) (found []string) {
 	return sortedSet(found, nil)
 }
 
-// Projects returns the Compose projects of this host, by name.
-func (r *Registrator) Projects() (list []problems.ComposeProject) {
+// List returns the Compose projects of this host, by name.
+func (p *Index) List() (list []problems.ComposeProject) {
 	byName := map[string]problems.ComposeProject{}
-	for _, m := range r.projects.all() {
-		p := byName[m.Project]
-		p.Names = append(append(p.Names, m.Names...), m.Expects...)
+	for _, m := range p.All() {
+		project := byName[m.Project]
+		project.Names = append(append(project.Names, m.Names...), m.Expects...)
 		if m.running != nil && len(m.Networks) > 0 {
-			p.Running = append(p.Running, *m.running)
+			project.Running = append(project.Running, *m.running)
 		}
-		byName[m.Project] = p
+		byName[m.Project] = project
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		p := byName[name]
-		p.Name, p.Names = name, sortedSet(p.Names, nil)
-		slices.SortFunc(p.Running, func(a, b problems.ComposeContainer) int { return strings.Compare(a.Name, b.Name) })
-		list = append(list, p)
+		project := byName[name]
+		project.Name, project.Names = name, sortedSet(project.Names, nil)
+		slices.SortFunc(project.Running, func(a, b problems.ComposeContainer) int { return strings.Compare(a.Name, b.Name) })
+		list = append(list, project)
 	}
 	return list
 }
 
 // mayBeStarting returns the containers that a query from an unknown address may be from. A program's first query is often
 // faster than the inspect after its start, and at boot the engine starts containers before it answers.
-func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {
+func (p *Index) mayBeStarting(networks []string) (out []*Member) {
 	if len(networks) == 0 {
 		return nil
 	}
@@ -117,9 +107,9 @@ func (p *projects) mayBeStarting(networks []string) (out []*projectMember) {
 }
 
 // defining returns the project that has name: that of one of clients, or of a container in one of networks.
-func (p *projects) defining(name string, clients []*projectMember, networks []string) string {
+func (p *Index) defining(name string, clients []*Member, networks []string) string {
 	for _, owner := range p.byName[name] {
-		sameProject := func(c *projectMember) bool { return c.Project == owner.Project }
+		sameProject := func(c *Member) bool { return c.Project == owner.Project }
 		if owner.inOneOf(networks) || slices.ContainsFunc(clients, sameProject) {
 			return owner.Project
 		}
@@ -132,17 +122,17 @@ func (p *projects) defining(name string, clients []*projectMember, networks []st
 	return ""
 }
 
-func (m *projectMember) inOneOf(networks []string) bool {
+func (m *Member) inOneOf(networks []string) bool {
 	return slices.ContainsFunc(m.Networks, func(n string) bool { return slices.Contains(networks, n) })
 }
 
-// learn takes note of an inspect, and reports whether docker.json has to be written.
-func (p *projects) learn(c *engine.Container) (changed bool) {
+// Learn takes note of an inspect, and reports whether docker.json has to be written.
+func (p *Index) Learn(c *engine.Container) (changed bool) {
 	label := func(name string) string { return strings.ToLower(c.ComposeLabel(name)) }
 	if label("project") == "" || label("service") == "" {
 		return false
 	}
-	m := &projectMember{Project: label("project"), Names: []string{label("service")}}
+	m := &Member{Project: label("project"), Names: []string{label("service")}}
 	if label("oneoff") != "true" { // whose name is random
 		m.Names = sortedSet(m.Names, c.Aliases)
 	}
@@ -164,11 +154,11 @@ func (p *projects) learn(c *engine.Container) (changed bool) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var old projectMember
+	var old Member
 	if known := p.members[c.ID]; known != nil {
 		old = *known
 	}
-	old.running, m.Names, m.Expects = m.running, remember(m.Names, old.Names...), remember(m.Expects, old.Expects...)
+	old.running, m.Names, m.Expects = m.running, limits.Remember(m.Names, old.Names...), limits.Remember(m.Expects, old.Expects...)
 	p.put(c.ID, m)
 	return !reflect.DeepEqual(&old, m)
 }
@@ -179,8 +169,8 @@ var replicaNumber = regexp.MustCompile(`[-_]\d+$`)
 // interimName begins the name that a container has while Compose recreates it.
 var interimName = regexp.MustCompile(`^[0-9a-f]{12}_`)
 
-// forget takes note of a container's removal, and reports whether docker.json has to be written.
-func (p *projects) forget(id string) (changed bool) {
+// Forget takes note of a container's removal, and reports whether docker.json has to be written.
+func (p *Index) Forget(id string) (changed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	gone := p.members[id]
@@ -196,7 +186,7 @@ func (p *projects) forget(id string) (changed bool) {
 		isNew := func(name string) bool { return !slices.Contains(m.Expects, name) }
 		if m.Project == gone.Project && slices.ContainsFunc(names, isNew) {
 			next := *m
-			next.Expects = remember(m.Expects, names...)
+			next.Expects = limits.Remember(m.Expects, names...)
 			p.put(other, &next)
 		}
 	}
@@ -204,10 +194,10 @@ func (p *projects) forget(id string) (changed bool) {
 }
 
 // put replaces a member, or removes it if m is nil. The caller holds mu.
-func (p *projects) put(id string, m *projectMember) {
+func (p *Index) put(id string, m *Member) {
 	if old := p.members[id]; old != nil {
 		for _, name := range old.Names {
-			p.byName[name] = slices.DeleteFunc(p.byName[name], func(x *projectMember) bool { return x == old })
+			p.byName[name] = slices.DeleteFunc(p.byName[name], func(x *Member) bool { return x == old })
 			if len(p.byName[name]) == 0 {
 				delete(p.byName, name)
 			}
@@ -219,7 +209,7 @@ func (p *projects) put(id string, m *projectMember) {
 		return
 	}
 	if p.members == nil {
-		p.members, p.byName = map[string]*projectMember{}, map[string][]*projectMember{}
+		p.members, p.byName = map[string]*Member{}, map[string][]*Member{}
 		p.expected = map[projectName]int{}
 	}
 	p.members[id] = m
@@ -229,7 +219,7 @@ func (p *projects) put(id string, m *projectMember) {
 	}
 }
 
-func (p *projects) countExpected(m *projectMember, change int) {
+func (p *Index) countExpected(m *Member, change int) {
 	for _, name := range m.Expects {
 		key := projectName{m.Project, name}
 		if p.expected[key] += change; p.expected[key] == 0 {
@@ -238,37 +228,20 @@ func (p *projects) countExpected(m *projectMember, change int) {
 	}
 }
 
-// all returns the members by container ID.
-func (p *projects) all() map[string]*projectMember {
+// All returns the members by container ID.
+func (p *Index) All() map[string]*Member {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	return maps.Clone(p.members)
 }
 
-// restore adds the members of an earlier run.
-func (p *projects) restore(saved map[string]*projectMember) {
+// Restore adds the members of an earlier run.
+func (p *Index) Restore(saved map[string]*Member) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, m := range saved {
 		p.put(id, m)
 	}
-}
-
-const maxRemembered = 256
-
-// remember returns a copy of list with the names that it lacks. A list that gets too long loses its middle: the first
-// names are the declared and long-standing ones, and the last are the likeliest to come back.
-func remember(list []string, names ...string) []string {
-	list = slices.Clone(list)
-	for _, name := range names {
-		if !slices.Contains(list, name) {
-			list = append(list, name)
-		}
-		if len(list) > maxRemembered {
-			list = slices.Delete(list, maxRemembered/2, len(list)-maxRemembered/2)
-		}
-	}
-	return list
 }
 
 // sortedSet returns the names of both lists in lower case, each once, and without the empty one.
