@@ -2,11 +2,9 @@ package registrator
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"berth/internal/backoff"
-	"berth/internal/problems"
 	"berth/registrator/internal/engine"
 )
 
@@ -59,49 +57,22 @@ func (s *state) awaitStart(id string, now time.Time) {
 	}
 }
 
-// judgeStart counts a failed start as a crash, once. c is the container's latest inspect.
+// judgeStart looks for a failed start in c, the latest inspect of rec.
 func (s *state) judgeStart(rec *record, c *engine.Container, now time.Time) {
 	if s.info.Podman { // it keeps the errors of other commands in the same field
-		return
-	}
-	if c.State.Running || c.State.Dead {
-		rec.ending.startError = ""
 		return
 	}
 	if c.State.StartError == "" && c.State.Status == "created" && !rec.dormant(now) { // it may wait for its dependencies
 		rec.retryAt = now.Add(min(max(now.Sub(c.Created)/2, startPatience), s.cfg.FullInspect))
 	}
-	if c.State.StartError == "" || c.State.StartError == rec.ending.startError {
-		return
-	}
-	rec.ending.startError = c.State.StartError
-	crash := s.crashes[rec.id]
-	if crash == nil {
-		crash = &problems.Crash{
-			ContainerID: rec.id, Container: c.Name, ExitCode: c.State.ExitCode, Count: 1,
-			Since: now, Last: c.Created, Services: s.servicesOf(rec, c),
-		}
-		if c.State.Finished.After(c.Created) {
-			crash.Last = c.State.Finished
-		}
-		if len(crash.Services) == 0 || c.OneOff() || c.AutoRemove || s.hasSuccessor(crash) {
-			return
-		}
-		s.addCrash(crash, c)
-	}
-	crash.Dismissed = crash.Dismissed && strings.HasSuffix(crash.StartError, c.State.StartError)
-	crash.StartError = s.lostAtStart(c) + c.State.StartError
-	s.save.fire()
-}
-
-// hasSuccessor reports whether a running container has replaced that of crash already.
-func (s *state) hasSuccessor(crash *problems.Crash) bool {
-	for _, rec := range s.records {
-		if rec.running() && s.replaces(rec.lifetime().c, serviceNames(rec.defs), crash) {
-			return true
+	others := func(yield func(*engine.Container, []string) bool) {
+		for _, other := range s.records {
+			if other.running() && !yield(other.lifetime().c, serviceNames(other.defs)) {
+				return
+			}
 		}
 	}
-	return false
+	s.crashes.JudgeStart(s.subject(rec, c), c, others, func() string { return s.lostAtStart(c) }, now)
 }
 
 // findFailedStarts has the loop inspect the containers that their restart policy could not start

@@ -18,10 +18,10 @@ const (
 // registration longer. A restart that somebody asked for begins a new count, as a new container does.
 func (s *state) noteStart(rec *record, c *engine.Container, now time.Time) {
 	// Only a restart policy counts its starts. A supervisor such as systemd starts a crashed container as a user would.
-	if crashed := rec.ending.crashedAt.After(rec.ending.stopped); c.Restarts == 0 && !crashed {
+	if crashed := s.crashes.NewRun(rec.id); c.Restarts == 0 && !crashed {
 		rec.starts = nil
 	}
-	rec.ending.crashedAt, rec.delayed = time.Time{}, time.Time{}
+	rec.delayed = time.Time{}
 	rec.starts = append(slices.DeleteFunc(rec.starts, func(t time.Time) bool { return now.Sub(t) >= flapWindow }), now)
 	if extra := len(rec.starts) - flapStarts; extra > 0 && *s.cfg.FlapDamping {
 		rec.delayed = now.Add(min(flapMin<<min(extra-1, 10), flapMax))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/internal/dockerapi"
+	"berth/registrator/internal/crashes"
 	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
@@ -27,7 +28,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		ev := &m.acts[i]
 		first := s.seen.isNew(ev)
 		if first {
-			s.noteEnding(rec, ev, now)
+			s.crashes.Note(ev, rec.last, now)
 		}
 		if p, ok := rec.phase.(*unseen); ok && ev.Action == "exit" {
 			s.endUnseen(rec, p, now)
@@ -142,7 +143,7 @@ func (s *state) gone(rec *record, now time.Time) {
 	}
 	rec.retryAt, rec.removed, rec.waking = time.Time{}, true, nil
 	s.noteMember(rec.id, nil) // a slow inspect may have brought it back after followTopology saw the removal
-	s.judgeEnd(rec, rec.last, true, now)
+	s.crashes.JudgeEnd(s.subject(rec, rec.last), rec.last, true, now)
 	if len(rec.defs) == 0 {
 		s.forget(rec)
 		return
@@ -168,6 +169,7 @@ func (s *state) forget(rec *record) {
 	s.changed = s.changed || len(rec.defs) > 0
 	s.setChain(rec, nil)
 	s.addresses.move(rec.last, nil)
+	s.crashes.Forget(rec.id)
 	delete(s.records, rec.id)
 	delete(s.timers, rec.id)
 	maps.DeleteFunc(s.warned, func(key string, _ bool) bool { return strings.HasPrefix(key, rec.id) })
@@ -188,7 +190,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	hasRun := rec.last != nil && rec.last.Started != c.Started // perhaps too briefly for an inspect
 	rec.name, rec.last, rec.removed = c.Name, c, false
 	s.readWaking(rec)
-	s.judgeEnd(rec, c, false, now)
+	s.crashes.JudgeEnd(s.subject(rec, c), c, false, now)
 	s.judgeStart(rec, c, now)
 	p, isRunning := rec.phase.(*running)
 	switch {
@@ -205,7 +207,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 		s.exited(rec, now)
 	default:
 		grace := s.cfg.RestartGrace
-		if c.Restarts >= loopRestarts && grace == time.Minute { // Docker's longest pause, after which the start takes time too
+		if c.Restarts >= crashes.LoopRestarts && grace == time.Minute { // Docker's longest pause, after which the start takes time too
 			grace += 15 * time.Second
 		}
 		if _, waits := rec.phase.(*restarting); rec.phase != (down{}) && (!waits || hasRun) {
@@ -240,9 +242,9 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.State.Paused, false
 	rec.updateHealth(c, now)
 	s.rebuild(rec, p)
-	rec.ending.starting = s.isStarting(rec, &p.settings)
+	rec.starting = s.isStarting(rec, &p.settings)
 	if !isRunning {
-		s.closeReplaced(c, serviceNames(s.define(rec, now)))
+		s.crashes.CloseReplaced(c, serviceNames(s.define(rec, now)))
 		s.resumeStop(rec, p, now)
 		s.inspectSiblings(c)
 	}

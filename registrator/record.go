@@ -40,7 +40,7 @@ type record struct {
 	dormantAt time.Time // see dormant; zero: it runs
 	ports     portWait
 	earlyKill *engine.Event // the last signal that came while the container was not known to run
-	ending    ending
+	starting  bool          // the last result of isStarting
 }
 
 // outranks decides which of two containers of equal health gets a service ID that both want.

@@ -58,9 +58,8 @@ type shared struct {
 	newSocket trigger        // an instance has an address that lostLoop has not examined
 	exits     sync.WaitGroup // goroutines of watchExit
 
-	worked     signal.Broadcast // see Watch
-	save       trigger          // write docker.json
-	exitCauses exitCauses
+	worked signal.Broadcast // see Watch
+	save   trigger          // write docker.json
 	topology
 }
 

@@ -92,7 +92,8 @@ func (r *Registrator) loadOwned() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &r.state
-	s.engineID, s.booted = f.Engine, f.Booted
+	s.engineID = f.Engine
+	s.crashes.Restore(f.Crashes, f.Booted)
 	s.loaded, s.changed = true, true
 	for id, c := range beforeBoot { // one that a power cut has ended for good is a crash
 		rec := s.record(id)
@@ -101,7 +102,6 @@ func (r *Registrator) loadOwned() error {
 		rec.phase = &unseen{clues: clues{Proofs: c.Proofs, Stopped: c.Stopped, Held: c.Held}}
 	}
 	for _, crash := range f.Crashes {
-		s.crashes[crash.ContainerID] = &crash
 		s.record(crash.ContainerID).name = crash.Container // so that it is inspected
 	}
 	s.restore(&f)
@@ -175,10 +175,8 @@ func (r *Registrator) owned() owned {
 	f.Bridges, f.Projects, f.Init = r.Bridges(), r.projects.All(), process.InitName()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f.Engine, f.Crashes = r.state.engineID, r.state.stampedCrashes()
-	if f.Booted = r.state.booted; !r.state.connectedAt.IsZero() {
-		f.Booted = r.clock.Stamp(boot.Began)
-	}
+	f.Engine = r.state.engineID
+	f.Crashes, f.Booted = r.state.crashes.Saved()
 	for id, rec := range r.state.records {
 		if rec.worthSaving() {
 			f.Containers[id] = ownedContainer{Name: rec.name, Services: rec.defs, Health: rec.health, clues: rec.clues()}

@@ -7,7 +7,10 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
+
+	"berth"
 
 	hostsockets "berth/internal/host/sockets"
 	"berth/registrator/internal/engine"
@@ -91,4 +94,30 @@ func httpGet(url string) []byte {
 		return nil
 	}
 	return body
+}
+
+// isStarting reports whether names that the container's labels ask for wait for its HEALTHCHECK's first result.
+func (s *state) isStarting(rec *record, settings *labels.Result) bool {
+	ignores := slices.ContainsFunc(settings.Instances, func(in labels.Instance) bool { return !in.UseHealth })
+	labelled := len(settings.Named)+len(settings.Proxied) > 0
+	return labelled && !ignores && rec.health.Status == healthStarting && s.cfg.HealthStarting == berth.StatusCritical
+}
+
+// servicesOf names the services that a container has had, or has asked for.
+func (s *state) servicesOf(rec *record, c *engine.Container) []string {
+	switch {
+	case len(rec.defs) > 0:
+		return serviceNames(rec.defs)
+	case len(rec.lastDefs) == 0 && !rec.running(): // it ended before it was registered
+		return s.read(rec, c, c).Named
+	}
+	return serviceNames(rec.lastDefs)
+}
+
+func serviceNames(defs []berth.ServiceDefinition) (names []string) {
+	for i := range defs {
+		names = append(names, defs[i].Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

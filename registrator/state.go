@@ -4,13 +4,12 @@ import (
 	"net/netip"
 	"time"
 
-	"berth/internal/problems"
+	"berth/registrator/internal/crashes"
 	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
 
 const (
-	missedAfter   = 5 * time.Second
 	missedWindow  = 10 * time.Minute
 	missedLimit   = 3
 	engineHold    = 30 * time.Second // another engine answers: wait before removing the containers that it does not know
@@ -25,10 +24,8 @@ type state struct {
 	timers     map[string]time.Time       // when records, or new containers, have something due
 	dependants map[string]map[string]bool // network owner -> who uses it
 	seen       seenEvents
-	warned     map[string]bool            // what logOnce has logged
-	crashes    map[string]*problems.Crash // by container ID; they may outlive the record
-	dates      map[time.Time]time.Time    // the timestamps of crashes of unknown age, by their converted times
-	booted     time.Time                  // from docker.json; zero: that is of another boot
+	warned     map[string]bool // what logOnce has logged
+	crashes    *crashes.Book
 
 	loaded    bool            // docker.json said what was registered
 	synced    bool            // every container of the first list has been inspected
@@ -50,13 +47,12 @@ type state struct {
 
 // engineState is what is known of the engine.
 type engineState struct {
-	eng         *engine.Client // nil: not connected
-	info        engine.Info
-	engineID    string // the last one known, also from docker.json
-	lostErr     error
-	lostAt      time.Time
-	connectedAt time.Time
-	holdUntil   time.Time // another engine answers: containers that it does not know stay until then
+	eng       *engine.Client // nil: not connected
+	info      engine.Info
+	engineID  string // the last one known, also from docker.json
+	lostErr   error
+	lostAt    time.Time
+	holdUntil time.Time // another engine answers: containers that it does not know stay until then
 }
 
 // listState is what the next list is compared with.
@@ -79,8 +75,7 @@ type publishState struct {
 func newState(sh *shared) state {
 	return state{
 		shared: sh, records: map[string]*record{}, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{}, warned: map[string]bool{},
-		crashes:      map[string]*problems.Crash{},
-		dates:        map[time.Time]time.Time{},
+		crashes:      crashes.New(sh.clock, sh.save.fire),
 		held:         map[netip.Addr]bool{},
 		inspectQueue: inspectQueue{queued: map[string]bool{}, repeat: map[string]bool{}, inflight: map[string]uint64{}},
 		listState:    listState{keys: map[string]string{}, lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}},
@@ -102,7 +97,7 @@ func (s *state) nextTimer() time.Time {
 		next = earliest(next, t)
 	}
 	for _, t := range s.unannounced {
-		next = earliest(next, t.Add(missedAfter))
+		next = earliest(next, t.Add(engine.MissedAfter))
 	}
 	return next
 }
@@ -177,12 +172,8 @@ func (s *state) engineConnected(m connected, now time.Time) {
 		s.log.Warn("another docker engine answers, waiting before the services of containers that it does not know are removed",
 			"engine", m.info.ID, "before", s.engineID, "wait", engineHold)
 	}
-	if s.connectedAt.IsZero() { // the times from docker.json could not be converted without the engine's clock
-		for _, crash := range s.crashes {
-			crash.Since, crash.Last = s.convertSaved(crash.Since), s.convertSaved(crash.Last)
-		}
-	}
-	s.eng, s.info, s.lostErr, s.connectedAt = m.eng, m.info, nil, now
+	s.crashes.Connected(now)
+	s.eng, s.info, s.lostErr = m.eng, m.info, nil
 	if m.info.ID != "" {
 		s.engineID = m.info.ID
 	}
@@ -231,7 +222,7 @@ func (s *state) rememberList(list []engine.Listed, now time.Time) map[string]str
 	}
 	s.listAt = now
 	for id, t := range s.lastEvents {
-		if now.Sub(t) > 2*s.cfg.Resync+missedAfter {
+		if now.Sub(t) > 2*s.cfg.Resync+engine.MissedAfter {
 			delete(s.lastEvents, id)
 		}
 	}
@@ -251,7 +242,7 @@ func (s *state) compareList(list []engine.Listed, now time.Time) {
 			return // there is no event for that
 		}
 		// The list may be older than events that came while it was on its way.
-		if heard, ok := s.lastEvents[id]; (!ok || heard.Before(lastAt.Add(-missedAfter))) && s.inflight[id] == 0 {
+		if heard, ok := s.lastEvents[id]; (!ok || heard.Before(lastAt.Add(-engine.MissedAfter))) && s.inflight[id] == 0 {
 			if _, known := s.unannounced[id]; !known {
 				s.unannounced[id] = now
 			}
@@ -291,7 +282,7 @@ func (rec *record) missedRestart(startedAfter time.Time) bool {
 // countMissed counts changes that no event announced. After several within ten minutes it asks for a new connection.
 func (s *state) countMissed(now time.Time) {
 	for id, since := range s.unannounced {
-		if now.Sub(since) < missedAfter {
+		if now.Sub(since) < engine.MissedAfter {
 			continue
 		}
 		delete(s.unannounced, id)

@@ -57,6 +57,7 @@ var siblings = map[string]map[string][]string{
 	},
 	"registrator": {
 		"proxyprobe": {"proxylabels"},
+		"crashes":    {"engine"},
 		"projects":   {"engine"},
 		"engine":     {"process", "proxylabels"},
 	},

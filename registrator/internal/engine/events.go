@@ -12,6 +12,9 @@ import (
 	"github.com/docker/docker/api/types/filters"
 )
 
+// MissedAfter is how long after a change its event may still arrive.
+const MissedAfter = 5 * time.Second
+
 // Event is the part of an engine event that is used.
 type Event struct {
 	Kind   string // container, network, daemon

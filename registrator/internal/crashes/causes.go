@@ -1,8 +1,7 @@
-package registrator
+package crashes
 
 import (
 	"maps"
-	"strings"
 	"sync"
 	"time"
 )
@@ -39,12 +38,9 @@ func (e *exitCauses) forget(containerID string) {
 	delete(e.byID, containerID)
 }
 
-// ExitCause says how the container crashed whose instances have this berth.MetaOwner; "" if it
-// did not.
-func (r *Registrator) ExitCause(owner string) string {
-	_, rest, _ := strings.Cut(owner, "/")
-	containerID, _, _ := strings.Cut(rest, "/")
-	r.exitCauses.mu.Lock()
-	defer r.exitCauses.mu.Unlock()
-	return r.exitCauses.byID[containerID].text
+// Cause says how a container has crashed lately, or returns "".
+func (b *Book) Cause(containerID string) string {
+	b.causes.mu.Lock()
+	defer b.causes.mu.Unlock()
+	return b.causes.byID[containerID].text
 }
