@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"berth"
+
 	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )
@@ -29,6 +31,11 @@ func inspect(r *Registrator, c *engine.Container) *record {
 	return r.state.records[c.ID]
 }
 
+func desired(s *state) []berth.ServiceDefinition {
+	set, _ := s.election.Elect(s.records.claimants(), nil, s.synced, time.Now())
+	return set
+}
+
 func TestHostile_DrainIsBounded(t *testing.T) {
 	r := testRegistrator(t, nil)
 	if d := r.state.drainTime(inspect(r, web("c", 1000, "SERVICE_DRAIN=100000h")).lifetime()); d != time.Hour {
@@ -43,12 +50,12 @@ func TestHostile_IDOfAnotherContainer(t *testing.T) {
 	later := web("thief", 1001, "SERVICE_ID=host:victim:80")
 	later.State.Started = time.Unix(2, 0)
 	thief := inspect(r, later)
-	set := r.state.desired()
+	set := desired(&r.state)
 	if len(set) != 1 || set[0].Name != "victim" {
 		t.Fatalf("registered: %+v", set)
 	}
-	if thief.taken["host:victim:80"] != "victim" {
-		t.Errorf("the other container is not reported: %v", thief.taken)
+	if detail := r.Explain(thief.id)[0].Ports[0].Detail; detail != "container victim has this service ID" {
+		t.Errorf("the other container is not reported: %q", detail)
 	}
 }
 
@@ -58,7 +65,7 @@ func TestHostile_CheckIDsDoNotMeet(t *testing.T) {
 	inspect(r, web("victim", 1000, "SERVICE_CHECK_TCP=1", "SERVICE_CHECK_2_HTTP=/x"))
 	inspect(r, web("thief", 1001, "SERVICE_ID=host:victim:80:2", "SERVICE_CHECK_TCP=1"))
 	seen := map[string]string{}
-	for _, d := range r.state.desired() {
+	for _, d := range desired(&r.state) {
 		for _, c := range d.Checks {
 			if seen[c.ID] != "" {
 				t.Errorf("check %s is of %s and of %s", c.ID, seen[c.ID], d.ID)

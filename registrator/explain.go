@@ -143,9 +143,8 @@ func (r *Registrator) portReports(rec *record, ports []berth.PortReport, rep *be
 		if p.ServiceID == "" || d == nil {
 			continue
 		}
-		if winner, lost := rec.taken[p.ServiceID]; lost {
-			l := r.state.losers[keyOf(d)]
-			p.Reason, p.Detail = cmp.Or(l.reason, labels.ReasonDuplicate), "container "+winner+" has this service ID"+l.detail
+		if reason, detail, lost := r.state.election.Loss(rec.id, d); lost {
+			p.Reason, p.Detail = reason, detail
 			continue
 		}
 		p.Status = berth.StatusPassing

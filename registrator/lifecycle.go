@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"berth/internal/dockerapi"
@@ -172,7 +170,6 @@ func (s *state) forget(rec *record) {
 	s.crashes.Forget(rec.id)
 	delete(s.records, rec.id)
 	delete(s.timers, rec.id)
-	maps.DeleteFunc(s.warned, func(key string, _ bool) bool { return strings.HasPrefix(key, rec.id) })
 }
 
 // updatePhase moves rec to the phase that an inspect shows.
@@ -230,7 +227,7 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	}
 	life := s.newLifetime(res, last)
 	if !isRunning {
-		s.changed = s.changed || len(rec.taken) > 0 // rec may get these service IDs now
+		s.changed = s.changed || s.election.HasLost(rec.id) // rec may get these service IDs now
 		p = &running{}
 		rec.enter(p)
 		p.exit = s.watchExit(c.State.PID, c.ID)

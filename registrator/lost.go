@@ -118,7 +118,7 @@ func (s *state) lostOutput(rec *record, in *labels.Instance) string {
 // withoutLost takes a lost second address out of the instance, which still serves at its first one.
 func (s *state) withoutLost(rec *record, in labels.Instance) *labels.Instance {
 	if why := s.lost[in.Second]; why != "" {
-		s.logOnce(rec, why, slog.LevelWarn, "the second address of an instance is not registered", "why", why)
+		rec.logOnce(s.log, why, slog.LevelWarn, "the second address of an instance is not registered", "why", why)
 		tagged := maps.Clone(in.Definition.TaggedAddresses)
 		maps.DeleteFunc(tagged, func(_ string, a berth.ServiceAddress) bool { return a.Address == in.Second.IP.String() })
 		in.Definition.TaggedAddresses = tagged

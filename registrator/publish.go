@@ -1,15 +1,11 @@
 package registrator
 
 import (
-	"context"
-	"log/slog"
-	"slices"
-	"sort"
 	"time"
 
 	"berth"
+	"berth/registrator/internal/claims"
 	"berth/registrator/internal/proxylabels"
-	"berth/registrator/labels"
 )
 
 // handOver gives the Sink a new set, if one is due.
@@ -23,8 +19,8 @@ func (r *Registrator) handOver(now time.Time) {
 func (r *Registrator) gather(now time.Time) (set, waiting []berth.ServiceDefinition, due bool) {
 	s := &r.state
 	r.locked(func() {
-		if !s.graceEnd.IsZero() && !s.graceEnd.After(now) {
-			s.changed, s.graceEnd = true, time.Time{}
+		if s.election.Expire(now) {
+			s.changed = true
 		}
 		due = s.changed && (s.loaded || s.synced) && !now.Before(s.publishAt)
 	})
@@ -34,58 +30,42 @@ func (r *Registrator) gather(now time.Time) (set, waiting []berth.ServiceDefinit
 	results := r.checkResults()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s.changed, s.results = false, results
-	set = s.desired()
-	return set, s.waiting, true
+	s.changed = false
+	set, waiting = s.election.Elect(s.records.claimants(), results, s.synced, time.Now())
+	proxylabels.Reconcile(set)
+	return set, waiting, true
 }
 
 // checkResults asks the Checker about the contested instances, and has the loop watch it if there are any.
-func (r *Registrator) checkResults() map[claimKey][]berth.Check {
+func (r *Registrator) checkResults() claims.Results {
 	var contested []*berth.ServiceDefinition
 	if r.cfg.Checker != nil {
-		r.locked(func() { contested = r.state.contested() })
+		r.locked(func() { contested = r.state.election.Contested(r.state.records.claimants()) })
 	}
 	if len(contested) == 0 {
 		r.checked = nil
 		return nil
 	}
 	r.checked = r.cfg.Checker.WatchEntries()
-	results := map[claimKey][]berth.Check{}
+	results := claims.Results{}
 	for _, def := range contested {
-		results[keyOf(def)] = r.cfg.Checker.CheckResults(def)
+		results[claims.KeyOf(def)] = r.cfg.Checker.CheckResults(def)
 	}
 	return results
 }
 
-// desired returns the definitions of all records, sorted by ID. When two have the same ID, one is left out and reported.
-func (s *state) desired() []berth.ServiceDefinition {
-	claims := s.elect(time.Now())
-	sort.Slice(claims, func(i, j int) bool { return claims[i].def.ID < claims[j].def.ID })
-	defs := uniqueChecks(claims)
-	proxylabels.Reconcile(defs)
-	return defs
-}
-
-// uniqueChecks returns the definitions of claims with unique check IDs: without this, a check of service "a:2" could
-// replace the second check of service "a".
-func uniqueChecks(claims []claim) []berth.ServiceDefinition {
-	out := make([]berth.ServiceDefinition, 0, len(claims))
-	taken := map[string]bool{}
-	for _, c := range claims {
-		def := *c.def
-		for i, ch := range def.Checks {
-			if !taken[ch.ID] {
-				taken[ch.ID] = true
-				continue
-			}
-			renamed := *ch
-			renamed.ID += "@" + labels.ShortID(c.rec.id)
-			def.Checks = slices.Clone(def.Checks)
-			def.Checks[i] = &renamed
+// claimants returns the containers that have definitions.
+func (all records) claimants() []claims.Container {
+	list := make([]claims.Container, 0, len(all))
+	for _, rec := range all {
+		if len(rec.defs) > 0 {
+			list = append(list, claims.Container{
+				ID: rec.id, Name: rec.name, Defs: rec.defs, Rank: rec.rank(), Started: rec.startedAt(),
+				MayServe: rec.mayServe(), OneOff: rec.last != nil && rec.last.OneOff(), Healthy: rec.health.Status == healthy,
+			})
 		}
-		out = append(out, def)
 	}
-	return out
+	return list
 }
 
 // publish hands the set over. After a slow Replace the next one waits longer, so that many changes need few of them.
@@ -116,14 +96,4 @@ func (r *Registrator) publish(set, waiting []berth.ServiceDefinition) {
 	}
 	s.publishErr = 0
 	r.save.fire()
-}
-
-// logOnce logs a message once for each container and cause.
-func (s *state) logOnce(rec *record, cause string, level slog.Level, msg string, args ...any) {
-	key := rec.id + "\x00" + cause
-	if s.warned[key] {
-		return
-	}
-	s.warned[key] = true
-	s.log.Log(context.Background(), level, msg, append([]any{"container", labels.ShortID(rec.id), "name", rec.name}, args...)...)
 }

@@ -2,6 +2,8 @@ package registrator
 
 import (
 	"cmp"
+	"context"
+	"log/slog"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -13,6 +15,9 @@ import (
 	"berth/registrator/labels"
 )
 
+// records are by container ID.
+type records map[string]*record
+
 // record is all that is known of one container.
 type record struct {
 	id, name string
@@ -22,7 +27,6 @@ type record struct {
 	health   health
 	defs     []berth.ServiceDefinition
 	lastDefs []berth.ServiceDefinition // the last defs that were not empty
-	taken    map[string]string         // service IDs that another container has, with its name
 	chain    []string                  // IDs of the owners of its network
 
 	held []netip.Addr // its part of state.held, for docker.json; only a label's address counts after a reboot
@@ -39,15 +43,12 @@ type record struct {
 	retryAt   time.Time
 	dormantAt time.Time // see dormant; zero: it runs
 	ports     portWait
-	earlyKill *engine.Event // the last signal that came while the container was not known to run
-	starting  bool          // the last result of isStarting
+	earlyKill *engine.Event   // the last signal that came while the container was not known to run
+	starting  bool            // the last result of isStarting
+	logged    map[string]bool // the causes of logOnce
 }
 
-// outranks decides which of two containers of equal health gets a service ID that both want.
-func (rec *record) outranks(o *record) bool {
-	return cmp.Or(rec.rank()-o.rank(), rec.startedAt().Compare(o.startedAt()), cmp.Compare(rec.id, o.id)) > 0
-}
-
+// rank orders the phases for claims.Container.
 func (rec *record) rank() int {
 	switch p := rec.phase.(type) {
 	case *running:
@@ -185,4 +186,16 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 		return append(out, s.defineProxied(rec, p.settings.Proxied, p.critical(), now)...)
 	}
 	return s.withWaking(rec, critical(rec.defs, rec.phase.critical()), now)
+}
+
+// logOnce logs a message about the container once for each cause.
+func (rec *record) logOnce(log *slog.Logger, cause string, level slog.Level, msg string, args ...any) {
+	if rec.logged[cause] {
+		return
+	}
+	if rec.logged == nil {
+		rec.logged = map[string]bool{}
+	}
+	rec.logged[cause] = true
+	log.Log(context.Background(), level, msg, append([]any{"container", labels.ShortID(rec.id), "name", rec.name}, args...)...)
 }

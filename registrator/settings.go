@@ -26,7 +26,7 @@ func (s *state) rebuild(rec *record, p *running) {
 	p.settings = s.read(rec, p.c, network)
 	s.logDropped(rec, p.settings.Dropped)
 	if why := hostUnknown(&p.settings); why != "" {
-		s.logOnce(rec, labels.ReasonHostUnknown, slog.LevelWarn, "a published port is not registered", "why", why)
+		rec.logOnce(s.log, labels.ReasonHostUnknown, slog.LevelWarn, "a published port is not registered", "why", why)
 	}
 }
 
@@ -37,7 +37,7 @@ func (s *state) read(rec *record, c, network *engine.Container) (out labels.Resu
 		if p := recover(); p != nil {
 			s.stats.update(func(st *Stats) { st.Panics++ })
 			out = labels.Result{Reason: labels.ReasonError, Detail: "reading its settings failed"}
-			s.logOnce(rec, "panic", slog.LevelError, "reading a container's settings failed, it is skipped until it changes", "panic", p)
+			rec.logOnce(s.log, "panic", slog.LevelError, "reading a container's settings failed, it is skipped until it changes", "panic", p)
 		}
 	}()
 	host := s.host()
@@ -50,9 +50,9 @@ func (s *state) logDropped(rec *record, dropped []string) {
 	switch len(dropped) {
 	case 0:
 	case 1:
-		s.logOnce(rec, dropped[0], slog.LevelInfo, "a setting of the container has no effect", "why", dropped[0])
+		rec.logOnce(s.log, dropped[0], slog.LevelInfo, "a setting of the container has no effect", "why", dropped[0])
 	default:
-		s.logOnce(rec, "dropped", slog.LevelInfo, "settings of the container have no effect, berth explain shows all", "count", len(dropped), "first", dropped[0])
+		rec.logOnce(s.log, "dropped", slog.LevelInfo, "settings of the container have no effect, berth explain shows all", "count", len(dropped), "first", dropped[0])
 	}
 }
 

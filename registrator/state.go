@@ -1,9 +1,11 @@
 package registrator
 
 import (
+	"log/slog"
 	"net/netip"
 	"time"
 
+	"berth/registrator/internal/claims"
 	"berth/registrator/internal/crashes"
 	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
@@ -20,12 +22,12 @@ const (
 // state belongs to the loop; Registrator.mu guards it.
 type state struct {
 	*shared
-	records    map[string]*record
+	records    records
 	timers     map[string]time.Time       // when records, or new containers, have something due
 	dependants map[string]map[string]bool // network owner -> who uses it
 	seen       seenEvents
-	warned     map[string]bool // what logOnce has logged
 	crashes    *crashes.Book
+	election   claims.Election
 
 	loaded    bool            // docker.json said what was registered
 	synced    bool            // every container of the first list has been inspected
@@ -40,7 +42,6 @@ type state struct {
 	inspectQueue
 	listState
 	publishState
-	claimState
 	domainState
 	proxyState
 }
@@ -73,9 +74,15 @@ type publishState struct {
 }
 
 func newState(sh *shared) state {
+	all := records{}
+	duplicate := func(container, id, winner string) {
+		all[container].logOnce(sh.log, "duplicate "+id, slog.LevelWarn, "two containers claim one service ID, only one has it",
+			"id", id, "winner", winner)
+	}
 	return state{
-		shared: sh, records: map[string]*record{}, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{}, warned: map[string]bool{},
+		shared: sh, records: all, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{},
 		crashes:      crashes.New(sh.clock, sh.save.fire),
+		election:     claims.Election{Node: sh.cfg.Node, Duplicate: duplicate},
 		held:         map[netip.Addr]bool{},
 		inspectQueue: inspectQueue{queued: map[string]bool{}, repeat: map[string]bool{}, inflight: map[string]uint64{}},
 		listState:    listState{keys: map[string]string{}, lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}},
@@ -92,7 +99,7 @@ func (s *state) record(id string) *record {
 }
 
 func (s *state) nextTimer() time.Time {
-	next := s.graceEnd
+	next := s.election.Deadline()
 	for _, t := range s.timers {
 		next = earliest(next, t)
 	}

@@ -34,10 +34,10 @@ func TestStored_ProcessIsWatched(t *testing.T) {
 	}
 	exited := critical([]berth.ServiceDefinition{{ID: "web"}}, "exited")
 	s := start()
-	testutil.Equal(t, len(s.desired()[0].Checks), 0)
+	testutil.Equal(t, len(desired(s)[0].Checks), 0)
 	testutil.NoError(t, cmd.Process.Kill())
 	s.exits.Wait()
 	s.applyChanges(time.Now())
-	testutil.Equal(t, s.desired(), exited)
-	testutil.Equal(t, start().desired(), exited) // nobody has reaped it yet
+	testutil.Equal(t, desired(s), exited)
+	testutil.Equal(t, desired(start()), exited) // nobody has reaped it yet
 }
