@@ -19,7 +19,7 @@ func (s *state) subject(rec *record, c *engine.Container) crashes.Subject {
 		InService: registered && (isRunning || isUnseen) && !rec.stopped(),
 		Stopping:  isRunning && p.stop != nil,
 		Starting:  rec.starting,
-		Services:  func() []string { return s.servicesOf(rec, c) },
+		Services:  func() []string { return s.settings.servicesOf(rec, c) },
 	}
 }
 

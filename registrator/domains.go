@@ -10,28 +10,22 @@ import (
 	"berth/registrator/internal/proxylabels"
 )
 
-// domainState is the last result of Config.Domains.
-type domainState struct {
-	domains        []domains.Domain
-	domainsUnknown bool
-}
-
 // readDomains asks Config.Domains, and reports whether its result has changed.
-func (s *state) readDomains() (changed bool) {
-	if s.cfg.Domains == nil {
+func (sr *settingsReader) readDomains() (changed bool) {
+	if sr.cfg.Domains == nil {
 		return false
 	}
-	list, known := s.cfg.Domains()
-	changed = s.domainsUnknown == known || !slices.Equal(list, s.domains)
-	s.domainState = domainState{list, !known}
+	list, known := sr.cfg.Domains()
+	changed = sr.domainsUnknown == known || !slices.Equal(list, sr.domains)
+	sr.domains, sr.domainsUnknown = list, !known
 	return changed
 }
 
 // domainsFor returns labels.Host.Domains for a container. Until the domains are known, it keeps the names that it has,
 // so that a restart of the agent removes none.
-func (s *state) domainsFor(rec *record) []domains.Domain {
-	list := slices.Clip(s.domains)
-	if !s.domainsUnknown {
+func (sr *settingsReader) domainsFor(rec *record) []domains.Domain {
+	list := slices.Clip(sr.domains)
+	if !sr.domainsUnknown {
 		return list
 	}
 	for _, def := range rec.defs {

@@ -36,7 +36,7 @@ func testRegistrator(t testing.TB, change func(*Config)) *Registrator {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.state.nodeAddr, r.state.nodeAddr6 = r.cfg.nodeAddresses()
+	r.state.settings.nodeAddr, r.state.settings.nodeAddr6 = r.cfg.nodeAddresses()
 	r.state.engineID = "E"
 	return r
 }

@@ -20,7 +20,7 @@ func (r *Registrator) Explain(container string) []berth.ContainerReport {
 	host := hostsockets.HostAddrs()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	node := cmp.Or(r.state.nodeAddr, r.state.nodeAddr6)
+	node := cmp.Or(r.state.settings.nodeAddr, r.state.settings.nodeAddr6)
 	public := publicAddrs(node, host, bridgeAddrs)
 	out := []berth.ContainerReport{}
 	want := strings.TrimPrefix(container, "/")

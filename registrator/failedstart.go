@@ -26,7 +26,7 @@ func (s *state) planDormancy(rec *record, c *engine.Container, now time.Time) {
 	switch {
 	case c.State.Running:
 		rec.dormantAt = time.Time{}
-	case len(s.servicesOf(rec, c)) == 0:
+	case len(s.settings.servicesOf(rec, c)) == 0:
 		rec.dormantAt = now
 	case rec.dormantAt.IsZero():
 		rec.dormantAt = now.Add(startWatch)

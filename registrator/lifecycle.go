@@ -186,7 +186,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	s.planDormancy(rec, c, now)
 	hasRun := rec.last != nil && rec.last.Started != c.Started // perhaps too briefly for an inspect
 	rec.name, rec.last, rec.removed = c.Name, c, false
-	s.readWaking(rec)
+	s.settings.readWaking(rec)
 	s.crashes.JudgeEnd(s.subject(rec, c), c, false, now)
 	s.judgeStart(rec, c, now)
 	p, isRunning := rec.phase.(*running)
@@ -238,8 +238,8 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	}
 	p.lifetime, p.death, p.paused, p.refused = life, nil, c.State.Paused, false
 	rec.updateHealth(c, now)
-	s.rebuild(rec, p)
-	rec.starting = s.isStarting(rec, &p.settings)
+	s.settings.rebuild(rec, p)
+	rec.starting = s.settings.isStarting(rec, &p.settings)
 	if !isRunning {
 		s.crashes.CloseReplaced(c, serviceNames(s.define(rec, now)))
 		s.resumeStop(rec, p, now)
@@ -276,7 +276,7 @@ func (s *state) ended(rec *record) *lifetime {
 	if l == nil {
 		l = &lifetime{c: &engine.Container{}}
 		if rec.last != nil {
-			l.c, l.settings.Lifecycle = rec.last, s.read(rec, rec.last, rec.last).Lifecycle
+			l.c, l.settings.Lifecycle = rec.last, s.settings.read(rec, rec.last, rec.last).Lifecycle
 		}
 	}
 	return l

@@ -27,7 +27,11 @@ func (r *Registrator) loop(ctx context.Context) error {
 		case <-r.refresh:
 			r.locked(func() { r.state.rebuildAll(time.Now()) })
 		case <-poll.C:
-			r.locked(func() { r.state.checkHost(time.Now()) })
+			r.locked(func() {
+				if r.state.settings.hostChanged() {
+					r.state.rebuildAll(time.Now())
+				}
+			})
 			timer.Reset(r.step(ctx))
 			continue // the Sink learns of a new address, and the same one is no news
 		case <-timer.C:

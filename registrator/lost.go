@@ -131,7 +131,7 @@ func (s *state) lostAtStart(c *engine.Container) string {
 	const cause = "cannot assign requested address"
 	own := hostsockets.HostAddrs()
 	bridged := s.info.Self != nil && s.info.Self.Mode != "host"
-	seesHost := !bridged && slices.Contains(own, cmp.Or(s.nodeAddr, s.nodeAddr6))
+	seesHost := !bridged && slices.Contains(own, cmp.Or(s.settings.nodeAddr, s.settings.nodeAddr6))
 	if !seesHost || !strings.Contains(c.State.StartError, cause) {
 		return ""
 	}

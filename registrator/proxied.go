@@ -60,7 +60,7 @@ func (s *state) defineProxied(rec *record, names []labels.Proxied, why string, n
 		return defs
 	}
 	before := rec.gates
-	if before == nil || !s.domainsUnknown { // until then, names may lack some that have a saved proof
+	if before == nil || !s.settings.domainsUnknown { // until then, names may lack some that have a saved proof
 		rec.gates = make(map[string]*proxylabels.Gate, len(names))
 	}
 	for _, in := range names {
@@ -73,20 +73,6 @@ func (s *state) defineProxied(rec *record, names []labels.Proxied, why string, n
 		defs = append(defs, gate.Apply(s.defineInstance(&in.Instance, why, rec.health), in.Route, c, s.listeners, now))
 	}
 	return defs
-}
-
-// readWaking finds the names that stay registered while the container is stopped, because a request starts it.
-func (s *state) readWaking(rec *record) {
-	rec.waking = nil
-	if rec.last == nil || rec.removed || !proxylabels.Wakes(rec.last.Labels) {
-		return
-	}
-	for _, in := range s.read(rec, rec.last, rec.last).Proxied {
-		if in.Route.Wakes {
-			in.Definition.Checks, in.Heartbeat = nil, nil // its address may be another container's by then
-			rec.waking = append(rec.waking, in)
-		}
-	}
 }
 
 // withWaking puts the names of rec.waking among the definitions of a container that has ended.

@@ -118,7 +118,7 @@ func (r *Registrator) Run(ctx context.Context) error {
 		return fmt.Errorf("registrator: %w", r.restoreErr)
 	}
 	r.locked(func() {
-		r.state.readDomains()
+		r.state.settings.readDomains()
 		r.state.watchUnseen()
 	})
 	g, gctx := errgroup.WithContext(ctx)

@@ -72,10 +72,10 @@ func lockDir(dir string) (unlock func(), err error) {
 // It fails only for a newer format, which the next save would overwrite.
 func (r *Registrator) loadOwned() error {
 	r.mu.Lock()
-	r.state.nodeAddr, r.state.nodeAddr6 = r.cfg.nodeAddresses()
-	if r.cfg.Unfit(r.state.nodeAddr) != "" && r.cfg.Unfit(r.state.nodeAddr6) != "" {
+	r.state.settings.nodeAddr, r.state.settings.nodeAddr6 = r.cfg.nodeAddresses()
+	if r.cfg.Unfit(r.state.settings.nodeAddr) != "" && r.cfg.Unfit(r.state.settings.nodeAddr6) != "" {
 		r.log.Warn("other hosts cannot reach the node's address, published ports are not registered",
-			"address", r.state.nodeAddr, "remedy", "set the advertise address")
+			"address", r.state.settings.nodeAddr, "remedy", "set the advertise address")
 	}
 	r.mu.Unlock()
 	f, ok, err := readOwned(r.cfg.DataDir, r.log)

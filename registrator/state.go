@@ -26,6 +26,7 @@ type state struct {
 	timers     map[string]time.Time       // when records, or new containers, have something due
 	dependants map[string]map[string]bool // network owner -> who uses it
 	seen       seenEvents
+	settings   *settingsReader
 	crashes    *crashes.Book
 	election   claims.Election
 
@@ -33,16 +34,13 @@ type state struct {
 	synced    bool            // every container of the first list has been inspected
 	firstPass map[string]bool // those that have not
 
-	nodeAddr, nodeAddr6 netip.Addr // of this host; invalid: none
-
 	lost map[labels.Socket]string // the last result of findLost
 	held map[netip.Addr]bool      // the registered addresses that this host has had
 
-	engineState
+	*engineState
 	inspectQueue
 	listState
 	publishState
-	domainState
 	proxyState
 }
 
@@ -74,13 +72,15 @@ type publishState struct {
 }
 
 func newState(sh *shared) state {
-	all := records{}
+	all, eng := records{}, &engineState{}
 	duplicate := func(container, id, winner string) {
 		all[container].logOnce(sh.log, "duplicate "+id, slog.LevelWarn, "two containers claim one service ID, only one has it",
 			"id", id, "winner", winner)
 	}
 	return state{
 		shared: sh, records: all, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{},
+		engineState:  eng,
+		settings:     &settingsReader{cfg: &sh.cfg, log: sh.log, labels: sh.labels, stats: &sh.stats, engine: eng},
 		crashes:      crashes.New(sh.clock, sh.save.fire),
 		election:     claims.Election{Node: sh.cfg.Node, Duplicate: duplicate},
 		held:         map[netip.Addr]bool{},
@@ -306,28 +306,17 @@ func (s *state) countMissed(now time.Time) {
 	}
 }
 
-// checkHost reads all settings again when the node's address or the domains have changed.
-func (s *state) checkHost(now time.Time) {
-	a, b := s.cfg.nodeAddresses()
-	if a != s.nodeAddr || b != s.nodeAddr6 {
-		s.log.Info("node address changed", "address", a, "before", s.nodeAddr)
-		s.rebuildAll(now)
-	} else if s.readDomains() { // no event announces that they have become known
-		s.rebuildAll(now)
-	}
-}
-
+// rebuildAll reads the settings of all containers again.
 func (s *state) rebuildAll(now time.Time) {
-	s.nodeAddr, s.nodeAddr6 = s.cfg.nodeAddresses()
-	s.readDomains()
+	s.settings.readHost()
 	for _, rec := range s.records {
 		for _, gate := range rec.gates {
 			gate.Retry()
 		}
 		if p, ok := rec.phase.(*running); ok {
-			s.rebuild(rec, p)
+			s.settings.rebuild(rec, p)
 		}
-		s.readWaking(rec)
+		s.settings.readWaking(rec)
 		s.settle(rec, now)
 	}
 }

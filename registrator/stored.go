@@ -74,7 +74,7 @@ func (s *state) restore(f *owned) {
 			p.started = s.clock.Started(stamp, p.PID, id)
 		}
 		if p.Probe == nil {
-			guess := s.guessProbe(c.Services, f.Bridges)
+			guess := s.settings.guessProbe(c.Services, f.Bridges)
 			p.Probe = &guess
 		}
 		rec := s.record(id)
@@ -88,10 +88,10 @@ func (s *state) restore(f *owned) {
 }
 
 // guessProbe takes an instance's address for its container's, if it is on this host. A label can set any other.
-func (s *state) guessProbe(defs []berth.ServiceDefinition, bridges *berth.Bridges) string {
+func (sr *settingsReader) guessProbe(defs []berth.ServiceDefinition, bridges *berth.Bridges) string {
 	for _, d := range slices.Backward(defs) {
 		ip, err := netip.ParseAddr(d.Address)
-		local := ip == s.nodeAddr || ip == s.nodeAddr6 ||
+		local := ip == sr.nodeAddr || ip == sr.nodeAddr6 ||
 			bridges != nil && slices.ContainsFunc(bridges.List, func(b berth.Bridge) bool { return b.Subnet.Contains(ip) })
 		if err == nil && local && d.Meta[berth.MetaProto] == "tcp" && !checkedWithoutEngine(d.Checks) {
 			return netip.AddrPortFrom(ip, uint16(d.Port)).String()

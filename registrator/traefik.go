@@ -9,12 +9,12 @@ import (
 
 // traefikDefines returns labels.Host.TraefikDefines for a container. Until the catalog is known, a
 // reference stays as it is registered, so that a restart of the agent disables no router.
-func (s *state) traefikDefines(rec *record) func(string) bool {
-	if s.cfg.TraefikDefines == nil {
+func (sr *settingsReader) traefikDefines(rec *record) func(string) bool {
+	if sr.cfg.TraefikDefines == nil {
 		return nil
 	}
 	return func(name string) bool {
-		if defined, known := s.cfg.TraefikDefines(name); known {
+		if defined, known := sr.cfg.TraefikDefines(name); known {
 			return defined
 		}
 		rewritten := name[strings.LastIndex(name, ".")+1:] + "@consulcatalog"
