@@ -1,6 +1,7 @@
 package registrator
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -72,7 +73,8 @@ func (s *state) judgeStart(rec *record, c *engine.Container, now time.Time) {
 			}
 		}
 	}
-	s.crashes.JudgeStart(s.subject(rec, c), c, others, func() string { return s.lostAtStart(c) }, now)
+	explain := func() string { return s.lost.atStart(c, cmp.Or(s.settings.nodeAddr, s.settings.nodeAddr6)) }
+	s.crashes.JudgeStart(s.subject(rec, c), c, others, explain, now)
 }
 
 // findFailedStarts has the loop inspect the containers that their restart policy could not start

@@ -22,9 +22,22 @@ import (
 	"berth/registrator/labels"
 )
 
-// lostLoop keeps state.lost up to date. The engine shows a binding as before when the host has lost its address.
+// lostAddresses knows which registered addresses have left this host. The engine shows a binding as before when the host
+// has lost its address.
+type lostAddresses struct {
+	cfg    *Config
+	log    *slog.Logger
+	engine *engineState
+	save   trigger
+
+	verdicts   map[labels.Socket]string // the last result of findLost
+	held       map[netip.Addr]bool      // the registered addresses that this host has had
+	unexamined trigger                  // an instance has an address without a verdict
+}
+
+// lostLoop keeps the verdicts up to date.
 func (r *Registrator) lostLoop(ctx context.Context) error {
-	for backoff.SleepOr(ctx, addressPoll, r.newSocket) == nil {
+	for backoff.SleepOr(ctx, addressPoll, r.state.lost.unexamined) == nil {
 		r.findLost(ctx, sync.OnceValue(hostsockets.HostAddrs))
 		_ = backoff.Sleep(ctx, time.Second) // many new containers share the next round
 	}
@@ -36,35 +49,41 @@ func (r *Registrator) findLost(ctx context.Context, own func() []netip.Addr) {
 	sockets := map[labels.Socket]bool{}
 	r.locked(func() {
 		for _, rec := range r.state.records {
-			r.state.addSockets(sockets, rec, own)
+			r.state.lost.addSockets(sockets, rec, own)
 		}
 	})
 	current := sync.OnceValue(func() string { return r.cfg.currentAddress(own()) })
 	dial := func(addr string) error { return r.probe(ctx, addr, lostaddr.DialTimeout) }
 	lost := lostaddr.Examine(sockets, dial, current)
-	if ctx.Err() == nil && len(lost) > 0 {
-		r.locked(func() { r.state.setLost(lost) })
+	if ctx.Err() != nil || len(lost) == 0 {
+		return
 	}
+	r.locked(func() {
+		for _, rec := range r.state.lost.update(lost, r.state.records) {
+			r.state.settle(rec, time.Now())
+			r.dirty.added.fire()
+		}
+	})
 }
 
-// setLost settles the containers that have a first or another result.
-func (s *state) setLost(lost map[labels.Socket]string) {
-	before := s.lost
-	s.lost = lost
+// update takes the verdicts of an examination, and returns the containers that have a first or another one.
+func (l *lostAddresses) update(verdicts map[labels.Socket]string, all records) (affected []*record) {
+	before := l.verdicts
+	l.verdicts = verdicts
 	changed := func(in labels.Instance) bool {
 		output, examined := before[in.At]
-		return !examined || output != lost[in.At] || before[in.Second] != lost[in.Second]
+		return !examined || output != verdicts[in.At] || before[in.Second] != verdicts[in.Second]
 	}
-	for _, rec := range s.records {
+	for _, rec := range all {
 		if rec.running() && slices.ContainsFunc(rec.lifetime().settings.Instances, changed) {
-			s.settle(rec, time.Now())
-			s.dirty.added.fire()
+			affected = append(affected, rec)
 		}
 	}
+	return affected
 }
 
-// addSockets notes for each socket of rec whether its address has left the host, and updates state.held and record.held.
-func (s *state) addSockets(left map[labels.Socket]bool, rec *record, own func() []netip.Addr) {
+// addSockets notes for each socket of rec whether its address has left the host, and updates l.held and record.held.
+func (l *lostAddresses) addSockets(left map[labels.Socket]bool, rec *record, own func() []netip.Addr) {
 	p, ok := rec.phase.(*running)
 	if !ok || len(own()) == 0 { // a sandbox hides even the loopback address
 		return
@@ -74,10 +93,10 @@ func (s *state) addSockets(left map[labels.Socket]bool, rec *record, own func() 
 		for _, at := range []labels.Socket{in.At, in.Second} {
 			here := at.IP.IsLoopback() || slices.Contains(own(), at.IP)
 			bound := at.IP.IsValid() && slices.Contains(in.Bindings, at)
-			if here || bound && s.sharesHost(p) {
-				s.held[at.IP] = true
+			if here || bound && l.sharesHost(p) {
+				l.held[at.IP] = true
 			}
-			had := s.held[at.IP] || in.Literal && slices.Contains(rec.held, at.IP)
+			had := l.held[at.IP] || in.Literal && slices.Contains(rec.held, at.IP)
 			if had && !slices.Contains(held, at.IP) {
 				held = append(held, at.IP)
 			}
@@ -86,25 +105,25 @@ func (s *state) addSockets(left map[labels.Socket]bool, rec *record, own func() 
 	}
 	if !slices.Equal(held, rec.held) {
 		rec.held = held
-		s.save.fire()
+		l.save.fire()
 	}
 }
 
 // sharesHost reports whether this process is known to see the interfaces on which the container's ports are published.
-func (s *state) sharesHost(p *running) bool {
-	if self := s.info.Self; self != nil {
-		return self.Mode == "host" && !s.info.Rootless
+func (l *lostAddresses) sharesHost(p *running) bool {
+	if self := l.engine.info.Self; self != nil {
+		return self.Mode == "host" && !l.engine.info.Rootless
 	}
 	return p.exit != nil || process.InCgroup(p.c.State.PID, p.c.ID) // kernels before 5.10 cannot watch the process
 }
 
-// lostOutput says that the instance's address is lost, or returns "". Until the address has been examined, the verdict in
+// output says that the instance's address is lost, or returns "". Until the address has been examined, the verdict in
 // docker.json holds, so that a restart of the agent does not put the instance back into DNS.
-func (s *state) lostOutput(rec *record, in *labels.Instance) string {
-	if output, examined := s.lost[in.At]; examined {
-		return output
+func (l *lostAddresses) output(rec *record, in *labels.Instance) string {
+	if why, examined := l.verdicts[in.At]; examined {
+		return why
 	}
-	s.newSocket.fire()
+	l.unexamined.fire()
 	for _, def := range rec.defs {
 		for _, c := range def.Checks {
 			if def.ID == in.Definition.ID && strings.HasPrefix(c.Output, problems.LostAddress+in.At.IP.String()+" ") {
@@ -115,10 +134,10 @@ func (s *state) lostOutput(rec *record, in *labels.Instance) string {
 	return ""
 }
 
-// withoutLost takes a lost second address out of the instance, which still serves at its first one.
-func (s *state) withoutLost(rec *record, in labels.Instance) *labels.Instance {
-	if why := s.lost[in.Second]; why != "" {
-		rec.logOnce(s.log, why, slog.LevelWarn, "the second address of an instance is not registered", "why", why)
+// without takes a lost second address out of the instance, which still serves at its first one.
+func (l *lostAddresses) without(rec *record, in labels.Instance) *labels.Instance {
+	if why := l.verdicts[in.Second]; why != "" {
+		rec.logOnce(l.log, why, slog.LevelWarn, "the second address of an instance is not registered", "why", why)
 		tagged := maps.Clone(in.Definition.TaggedAddresses)
 		maps.DeleteFunc(tagged, func(_ string, a berth.ServiceAddress) bool { return a.Address == in.Second.IP.String() })
 		in.Definition.TaggedAddresses = tagged
@@ -126,18 +145,18 @@ func (s *state) withoutLost(rec *record, in labels.Instance) *labels.Instance {
 	return &in
 }
 
-// lostAtStart introduces the error of a start that has failed for a lost address, as after a reboot, or returns "".
-func (s *state) lostAtStart(c *engine.Container) string {
+// atStart introduces the error of a start that has failed for a lost address, as after a reboot, or returns "".
+func (l *lostAddresses) atStart(c *engine.Container, node netip.Addr) string {
 	const cause = "cannot assign requested address"
 	own := hostsockets.HostAddrs()
-	bridged := s.info.Self != nil && s.info.Self.Mode != "host"
-	seesHost := !bridged && slices.Contains(own, cmp.Or(s.settings.nodeAddr, s.settings.nodeAddr6))
+	bridged := l.engine.info.Self != nil && l.engine.info.Self.Mode != "host"
+	seesHost := !bridged && slices.Contains(own, node)
 	if !seesHost || !strings.Contains(c.State.StartError, cause) {
 		return ""
 	}
 	for _, at := range slices.Concat(slices.Collect(maps.Values(c.Wanted))...) {
 		if at.IP.IsGlobalUnicast() && !slices.Contains(own, at.IP) {
-			return cause + ", since " + lostaddr.Output(at.IP, s.cfg.currentAddress(own)) + ". Docker says: "
+			return cause + ", since " + lostaddr.Output(at.IP, l.cfg.currentAddress(own)) + ". Docker says: "
 		}
 	}
 	return ""

@@ -29,7 +29,7 @@ type record struct {
 	lastDefs []berth.ServiceDefinition // the last defs that were not empty
 	chain    []string                  // IDs of the owners of its network
 
-	held []netip.Addr // its part of state.held, for docker.json; only a label's address counts after a reboot
+	held []netip.Addr // its part of lostAddresses.held, for docker.json; only a label's address counts after a reboot
 
 	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
 	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped
@@ -180,8 +180,8 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 	case *running:
 		out := make([]berth.ServiceDefinition, 0, len(p.settings.Instances))
 		for i := range p.settings.Instances {
-			in := s.withoutLost(rec, p.settings.Instances[i])
-			out = append(out, s.defineInstance(in, cmp.Or(p.critical(), s.lostOutput(rec, in)), rec.health))
+			in := s.lost.without(rec, p.settings.Instances[i])
+			out = append(out, s.defineInstance(in, cmp.Or(p.critical(), s.lost.output(rec, in)), rec.health))
 		}
 		return append(out, s.defineProxied(rec, p.settings.Proxied, p.critical(), now)...)
 	}

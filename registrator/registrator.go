@@ -55,7 +55,6 @@ type shared struct {
 	dirty     *dirtySet
 	relist    trigger        // list the containers now
 	reconnect trigger        // the event stream is not complete
-	newSocket trigger        // an instance has an address that lostLoop has not examined
 	exits     sync.WaitGroup // goroutines of watchExit
 
 	worked signal.Broadcast // see Watch
@@ -88,7 +87,7 @@ func New(cfg Config) (*Registrator, error) {
 	}
 	sh := &shared{cfg: cfg, log: cfg.Logger.With("part", "registrator"), labels: settings, clock: engine.NewClock(),
 		dirty: newDirtySet(), relist: newTrigger(), reconnect: newTrigger(), save: newTrigger()}
-	sh.news, sh.newSocket = newTrigger(), newTrigger()
+	sh.news = newTrigger()
 	sh.addresses.changed = cfg.AddressChanged
 	sh.changes.Logger = sh.log
 	sh.loadTopology()

@@ -27,15 +27,13 @@ type state struct {
 	dependants map[string]map[string]bool // network owner -> who uses it
 	seen       seenEvents
 	settings   *settingsReader
+	lost       *lostAddresses
 	crashes    *crashes.Book
 	election   claims.Election
 
 	loaded    bool            // docker.json said what was registered
 	synced    bool            // every container of the first list has been inspected
 	firstPass map[string]bool // those that have not
-
-	lost map[labels.Socket]string // the last result of findLost
-	held map[netip.Addr]bool      // the registered addresses that this host has had
 
 	*engineState
 	inspectQueue
@@ -83,7 +81,7 @@ func newState(sh *shared) state {
 		settings:     &settingsReader{cfg: &sh.cfg, log: sh.log, labels: sh.labels, stats: &sh.stats, engine: eng},
 		crashes:      crashes.New(sh.clock, sh.save.fire),
 		election:     claims.Election{Node: sh.cfg.Node, Duplicate: duplicate},
-		held:         map[netip.Addr]bool{},
+		lost:         &lostAddresses{cfg: &sh.cfg, log: sh.log, engine: eng, save: sh.save, held: map[netip.Addr]bool{}, unexamined: newTrigger()},
 		inspectQueue: inspectQueue{queued: map[string]bool{}, repeat: map[string]bool{}, inflight: map[string]uint64{}},
 		listState:    listState{keys: map[string]string{}, lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}},
 	}

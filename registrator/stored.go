@@ -81,7 +81,7 @@ func (s *state) restore(f *owned) {
 		rec.name, rec.defs, rec.health, rec.phase = c.Name, c.Services, c.Health, p
 		rec.gates, rec.held = c.gates(), c.Held
 		for _, ip := range c.Held {
-			s.held[ip] = s.held[ip] || len(c.Services) > 0 // a stopped container's may be from an earlier boot
+			s.lost.held[ip] = s.lost.held[ip] || len(c.Services) > 0 // a stopped container's may be from an earlier boot
 		}
 	}
 	s.findEnded()
