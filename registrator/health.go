@@ -19,9 +19,9 @@ const (
 	probeTimeout    = 2 * time.Second
 )
 
-// defineInstance returns the definition of a running container's service. why says why the container's state makes it
-// critical, if it does. A docker check that does not pass is always included.
-func (s *state) defineInstance(service *labels.Instance, why string, h health) berth.ServiceDefinition {
+// define returns the definition of a service whose running container has this health. why says why the container's state
+// makes it critical, if it does. A docker check that does not pass is always included.
+func (h health) define(service *labels.Instance, why string, cfg *Config) berth.ServiceDefinition {
 	def := service.Definition
 	if service.Heartbeat != nil {
 		c := *service.Heartbeat
@@ -29,7 +29,7 @@ func (s *state) defineInstance(service *labels.Instance, why string, h health) b
 		def.Checks = append(slices.Clip(def.Checks), &c)
 	}
 	hasHealth := service.UseHealth && h.Status != ""
-	status, output := h.result(s.cfg.HealthStarting)
+	status, output := h.result(cfg.HealthStarting)
 	if why == berth.OutputStopping && hasHealth && status == berth.StatusCritical {
 		why = outputStoppingUnhealthy
 	}
@@ -44,7 +44,7 @@ func (s *state) defineInstance(service *labels.Instance, why string, h health) b
 	}
 	// Fabio by default routes to an instance while any one of its checks passes. gliderlabs/registrator registered only
 	// the labels' check, so under its profile no passing docker check may stand beside that.
-	onlyFailures := s.cfg.Profile == labels.ProfileRegistrator && len(service.Definition.Checks) > 0
+	onlyFailures := cfg.Profile == labels.ProfileRegistrator && len(service.Definition.Checks) > 0
 	switch {
 	case status == berth.StatusCritical:
 		if onlyFailures && h.Stalled { // the agent marks this only for a check that it has seen pass

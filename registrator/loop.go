@@ -76,7 +76,9 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 	}
 	r.state.countMissed(now)
 	r.collectResults(now)
-	r.state.followProxies(now)
+	for _, rec := range r.state.proxies.follow(r.state.records, r.state.synced) {
+		r.state.settle(rec, now)
+	}
 	r.beginTrials(ctx, now)
 	r.dispatch(ctx)
 	r.mu.Unlock()

@@ -176,16 +176,16 @@ func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
 			return p.saved
 		}
 	case down:
-		return s.withWaking(rec, nil, now)
+		return s.proxies.withWaking(rec, nil, now)
 	case *running:
 		out := make([]berth.ServiceDefinition, 0, len(p.settings.Instances))
 		for i := range p.settings.Instances {
 			in := s.lost.without(rec, p.settings.Instances[i])
-			out = append(out, s.defineInstance(in, cmp.Or(p.critical(), s.lost.output(rec, in)), rec.health))
+			out = append(out, rec.health.define(in, cmp.Or(p.critical(), s.lost.output(rec, in)), &s.cfg))
 		}
-		return append(out, s.defineProxied(rec, p.settings.Proxied, p.critical(), now)...)
+		return append(out, s.proxies.define(rec, p.settings.Proxied, p.critical(), now)...)
 	}
-	return s.withWaking(rec, critical(rec.defs, rec.phase.critical()), now)
+	return s.proxies.withWaking(rec, critical(rec.defs, rec.phase.critical()), now)
 }
 
 // logOnce logs a message about the container once for each cause.

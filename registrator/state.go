@@ -28,6 +28,7 @@ type state struct {
 	seen       seenEvents
 	settings   *settingsReader
 	lost       *lostAddresses
+	proxies    proxies
 	crashes    *crashes.Book
 	election   claims.Election
 
@@ -39,7 +40,6 @@ type state struct {
 	inspectQueue
 	listState
 	publishState
-	proxyState
 }
 
 // engineState is what is known of the engine.
@@ -75,10 +75,12 @@ func newState(sh *shared) state {
 		all[container].logOnce(sh.log, "duplicate "+id, slog.LevelWarn, "two containers claim one service ID, only one has it",
 			"id", id, "winner", winner)
 	}
+	settings := &settingsReader{cfg: &sh.cfg, log: sh.log, labels: sh.labels, stats: &sh.stats, engine: eng}
 	return state{
 		shared: sh, records: all, timers: map[string]time.Time{}, dependants: map[string]map[string]bool{},
 		engineState:  eng,
-		settings:     &settingsReader{cfg: &sh.cfg, log: sh.log, labels: sh.labels, stats: &sh.stats, engine: eng},
+		settings:     settings,
+		proxies:      proxies{cfg: &sh.cfg, settings: settings},
 		crashes:      crashes.New(sh.clock, sh.save.fire),
 		election:     claims.Election{Node: sh.cfg.Node, Duplicate: duplicate},
 		lost:         &lostAddresses{cfg: &sh.cfg, log: sh.log, engine: eng, save: sh.save, held: map[netip.Addr]bool{}, unexamined: newTrigger()},

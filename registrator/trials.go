@@ -35,14 +35,14 @@ func (r *Registrator) beginTrials(ctx context.Context, now time.Time) {
 			continue
 		}
 		for _, gate := range rec.gates {
-			if s.trials == maxTrials {
+			if s.proxies.trials == maxTrials {
 				return
 			}
-			if s.trials >= maxRetrials && gate.Verdict().Why != "" {
+			if s.proxies.trials >= maxRetrials && gate.Verdict().Why != "" {
 				continue
 			}
 			if trial, due := gate.Begin(now); due {
-				s.trials++
+				s.proxies.trials++
 				r.trials.Go(func() { r.runTrial(ctx, rec, gate, trial) })
 			}
 		}
@@ -56,7 +56,7 @@ func (r *Registrator) runTrial(ctx context.Context, rec *record, gate *proxylabe
 	}
 	r.locked(func() {
 		s, now := &r.state, time.Now()
-		s.trials--
+		s.proxies.trials--
 		gate.End(trial, verdict, now)
 		if s.records[rec.id] == rec {
 			s.settle(rec, now)
