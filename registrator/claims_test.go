@@ -26,7 +26,7 @@ func web(name string, hostPort int, keys ...string) *engine.Container {
 
 // inspect gives r the result of an inspect.
 func inspect(r *Registrator, c *engine.Container) *record {
-	r.state.inflight[c.ID] = 1
+	r.state.inspects.inflight[c.ID] = 1
 	r.state.applyResult(&result{id: c.ID, seq: 1, c: c}, time.Now())
 	return r.state.records[c.ID]
 }

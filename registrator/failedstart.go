@@ -34,23 +34,6 @@ func (s *state) planDormancy(rec *record, c *engine.Container, now time.Time) {
 	}
 }
 
-// compareDormant asks for an inspect of the dormant containers that are gone or have another exit code. A failed start
-// may leave any code but 0 as it is, so a few containers of services with such a code are inspected too.
-func (s *state) compareDormant(statuses allStatuses, now time.Time) {
-	samples := 16 // the order of the map is random, so each has its turn
-	for id, rec := range s.records {
-		status, exists := statuses[id]
-		switch {
-		case !rec.dormant(now):
-		case !exists || status.Exited && status.ExitCode != rec.last.State.ExitCode:
-			s.enqueue(id)
-		case status.ExitCode != 0 && len(rec.defs)+len(rec.lastDefs) > 0 && samples > 0:
-			samples--
-			s.enqueue(id)
-		}
-	}
-}
-
 // awaitStart asks for an inspect unless the container's start comes first.
 func (s *state) awaitStart(id string, now time.Time) {
 	if s.records[id] == nil {

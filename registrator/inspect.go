@@ -34,47 +34,20 @@ type result struct {
 	took    time.Duration
 }
 
-// inspectQueue holds the containers to be inspected: one inspect at a time for each, eight in all.
-type inspectQueue struct {
-	queue    []string
-	queued   map[string]bool
-	inflight map[string]uint64 // the seq with which each was sent
-	repeat   map[string]bool   // to be inspected again after the one in flight
-	seq      uint64
-}
-
-// enqueue asks for an inspect of id.
-func (s *inspectQueue) enqueue(id string) {
-	switch {
-	case s.queued[id]:
-	case s.inflight[id] != 0:
-		s.repeat[id] = true
-	default:
-		s.queued[id] = true
-		s.queue = append(s.queue, id)
-	}
-}
-
 // dispatch starts as many inspects as may run at once. Each has a goroutine that ends after the timeout at the latest, and
 // never waits to deliver its result. The loop waits for all of them before it ends.
 func (r *Registrator) dispatch(ctx context.Context) {
-	s := &r.state
-	for s.eng != nil && len(s.queue) > 0 && len(s.inflight) < inspectWorkers {
-		id := s.queue[0]
-		s.queue = s.queue[1:]
-		delete(s.queued, id)
-		s.seq++
-		s.inflight[id] = s.seq
-		eng, seq := s.eng, s.seq
+	for eng := r.state.eng; eng != nil; {
+		id, seq, ok := r.state.inspects.next()
+		if !ok {
+			return
+		}
 		go func() {
 			began := time.Now()
 			res := r.examine(ctx, eng, id)
 			res.id, res.seq, res.eng, res.took = id, seq, eng, time.Since(began)
 			r.results <- res
 		}()
-	}
-	if len(s.queue) == 0 {
-		s.queue = nil
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 		}
 		if p, ok := rec.phase.(*unseen); ok && ev.Action == "exit" {
 			s.endUnseen(rec, p, now)
-			s.outdateInspects(rec)
+			s.inspects.outdate(rec)
 		}
 		p, ok := rec.phase.(*running)
 		if first && !ok && ev.Action == "kill" {
@@ -56,10 +56,10 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 			if p.stop == nil && ev.Action != "exit" { // at an exit the engine knows nothing yet
 				p.death.hold = now.Add(dieHold)
 			}
-			s.outdateInspects(rec)
+			s.inspects.outdate(rec)
 		case "pause":
 			p.paused = true
-			s.outdateInspects(rec)
+			s.inspects.outdate(rec)
 		case "kill":
 			s.stopSignal(rec, p, ev, now)
 		}
@@ -67,19 +67,9 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 	s.settle(rec, now)
 }
 
-// outdateInspects makes the loop ignore inspects that were sent before an event, so that they do not undo its effect.
-func (s *state) outdateInspects(rec *record) {
-	s.seq++
-	rec.validFrom = s.seq
-}
-
 // applyResult handles the result of an inspect: it changes the phase of the record, and settle then its definitions.
 func (s *state) applyResult(res *result, now time.Time) {
-	delete(s.inflight, res.id)
-	if s.repeat[res.id] {
-		delete(s.repeat, res.id)
-		s.enqueue(res.id)
-	}
+	s.inspects.done(res.id)
 	s.stats.update(func(st *Stats) {
 		st.Inspects++
 		st.InspectSeconds += res.took.Seconds()
@@ -91,7 +81,7 @@ func (s *state) applyResult(res *result, now time.Time) {
 	defer s.checkSynced()
 	rec := s.records[res.id]
 	if rec != nil && res.seq < rec.validFrom {
-		s.enqueue(res.id) // the answer may be older than the event
+		s.inspects.enqueue(res.id) // the answer may be older than the event
 		return
 	}
 	if rec == nil {
@@ -119,7 +109,7 @@ const inspectsBeforeWarning = 4
 
 func (s *state) inspectFailed(rec *record, res *result, now time.Time) {
 	if res.eng != s.eng {
-		s.enqueue(rec.id) // the error may come from the end of that connection
+		s.inspects.enqueue(rec.id) // the error may come from the end of that connection
 		return
 	}
 	if dockerapi.WrongVersion(res.err) {
@@ -165,7 +155,7 @@ func (s *state) forget(rec *record) {
 	s.logRemoved(rec)
 	rec.enter(down{})
 	s.changed = s.changed || len(rec.defs) > 0
-	s.setChain(rec, nil)
+	s.dependants.setChain(rec, nil)
 	s.addresses.move(rec.last, nil)
 	s.crashes.Forget(rec.id)
 	delete(s.records, rec.id)
@@ -216,7 +206,7 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 // updateRunning handles an inspect that shows a running container: it reads the settings again.
 func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	c, last := res.c, rec.lifetime()
-	s.setChain(rec, res.chain)
+	s.dependants.setChain(rec, res.chain)
 	p, isRunning := rec.phase.(*running)
 	if s.awaitPorts(rec, c, now) && !isRunning {
 		return // the ports come within a moment, and the names of the services depend on how many there are
@@ -336,24 +326,7 @@ func (s *state) down(rec *record) {
 	}
 	rec.enter(down{})
 	rec.retryAt = time.Time{}
-	s.setChain(rec, nil)
-}
-
-// setChain sets the owners of the network of rec, and updates state.dependants.
-func (s *state) setChain(rec *record, chain []string) {
-	for _, o := range rec.chain {
-		delete(s.dependants[o], rec.id)
-		if len(s.dependants[o]) == 0 {
-			delete(s.dependants, o)
-		}
-	}
-	rec.chain = chain
-	for _, o := range chain {
-		if s.dependants[o] == nil {
-			s.dependants[o] = map[string]bool{}
-		}
-		s.dependants[o][rec.id] = true
-	}
+	s.dependants.setChain(rec, nil)
 }
 
 // inspectSiblings asks for an inspect of the containers that depend on one that has started.
@@ -363,7 +336,7 @@ func (s *state) inspectSiblings(started *engine.Container) {
 	}
 	for id, rec := range s.records {
 		if rec.running() && rec.last.SiblingOf(started) {
-			s.enqueue(id)
+			s.inspects.enqueue(id)
 		}
 	}
 }

@@ -50,12 +50,12 @@ func (r *Registrator) locked(f func()) {
 // drainInspects waits for the inspects in flight, whose context has ended.
 func (r *Registrator) drainInspects() {
 	r.mu.Lock()
-	n := len(r.state.inflight)
+	n := len(r.state.inspects.inflight)
 	r.mu.Unlock()
 	for range n {
 		<-r.results
 	}
-	r.locked(func() { r.state.inflight = map[string]uint64{} })
+	r.locked(func() { r.state.inspects.inflight = map[string]uint64{} })
 }
 
 // step does all that is due: it inspects changed containers, applies the results and hands over the new set. It returns
@@ -70,11 +70,13 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 			if rec := r.state.records[id]; rec != nil {
 				r.state.settle(rec, now)
 			} else {
-				r.state.enqueue(id) // see awaitStart
+				r.state.inspects.enqueue(id) // see awaitStart
 			}
 		}
 	}
-	r.state.countMissed(now)
+	if r.state.lists.countMissed(now) {
+		r.reconnect.fire()
+	}
 	r.collectResults(now)
 	for _, rec := range r.state.proxies.follow(r.state.records, r.state.synced) {
 		r.state.settle(rec, now)

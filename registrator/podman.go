@@ -34,10 +34,10 @@ func (w *watcher) pollStops(ctx context.Context, eng *engine.Client) error {
 }
 
 // inspectStopping asks for an inspect of the containers in service that no longer run.
-func (s *state) inspectStopping(ids stillRunning) {
-	for id, rec := range s.records {
+func (a *listAudit) inspectStopping(ids stillRunning) {
+	for id, rec := range a.records {
 		if rec.running() && !ids[id] && rec.phase.critical() == "" && !rec.stoppingInPodman() {
-			s.enqueue(id)
+			a.inspects.enqueue(id)
 		}
 	}
 }

@@ -98,7 +98,7 @@ func (s *state) settle(rec *record, now time.Time) {
 	case *running:
 		if p.stop != nil && due(p.stop.until) {
 			p.stop.until = time.Time{}
-			s.enqueue(rec.id)
+			s.inspects.enqueue(rec.id)
 		}
 		if d := p.death; d != nil {
 			if due(d.hold) {
@@ -116,12 +116,12 @@ func (s *state) settle(rec *record, now time.Time) {
 	case *kept:
 		if due(p.until) {
 			s.down(rec)
-			s.enqueue(rec.id) // the container may be removed by now
+			s.inspects.enqueue(rec.id) // the container may be removed by now
 		}
 	}
 	if due(rec.retryAt) {
 		rec.retryAt = time.Time{}
-		s.enqueue(rec.id)
+		s.inspects.enqueue(rec.id)
 	}
 	if due(rec.delayed) {
 		rec.delayed = time.Time{}
@@ -198,4 +198,24 @@ func (rec *record) logOnce(log *slog.Logger, cause string, level slog.Level, msg
 	}
 	rec.logged[cause] = true
 	log.Log(context.Background(), level, msg, append([]any{"container", labels.ShortID(rec.id), "name", rec.name}, args...)...)
+}
+
+// dependants has, for the ID of each network's owner, the containers that use that network.
+type dependants map[string]map[string]bool
+
+// setChain sets the owners of the network of rec.
+func (d dependants) setChain(rec *record, chain []string) {
+	for _, o := range rec.chain {
+		delete(d[o], rec.id)
+		if len(d[o]) == 0 {
+			delete(d, o)
+		}
+	}
+	rec.chain = chain
+	for _, o := range chain {
+		if d[o] == nil {
+			d[o] = map[string]bool{}
+		}
+		d[o][rec.id] = true
+	}
 }

@@ -78,8 +78,8 @@ func (r *Registrator) Stats() Stats {
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out.DockerUp, out.Synced, out.LastList = r.state.eng != nil, r.state.synced, r.state.listAt
-	out.InFlight, out.Dirty, out.Containers = len(r.state.inflight), r.dirty.depth(), map[string]int{}
+	out.DockerUp, out.Synced, out.LastList = r.state.eng != nil, r.state.synced, r.state.lists.listAt
+	out.InFlight, out.Dirty, out.Containers = len(r.state.inspects.inflight), r.dirty.depth(), map[string]int{}
 	for _, rec := range r.state.records {
 		if rec.last != nil {
 			out.Containers[rec.last.State.Text()]++
