@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"os"
+	"sync"
 	"time"
 
 	"berth/registrator/internal/engine"
@@ -12,20 +13,26 @@ import (
 // same process IDs as the engine, it watches the first process of the container itself. The end of that process has the
 // effect of a die event.
 
-// watchExit watches the process of a container, or returns nil. The goroutine ends when the process does or when the
+// exitWatcher reports the ends of containers' processes to the dirty set.
+type exitWatcher struct {
+	dirty   *dirtySet
+	watches sync.WaitGroup
+}
+
+// watch watches the process of a container, or returns nil. The goroutine ends when the process does or when the
 // phase ends, which closes the file; Run waits for it.
-func (s *state) watchExit(pid int, id string) *os.File {
+func (w *exitWatcher) watch(pid int, id string) *os.File {
 	f := process.Open(pid, id)
 	if f == nil {
 		return nil
 	}
-	s.exits.Go(func() {
+	w.watches.Go(func() {
 		if !process.Wait(f) {
 			return
 		}
 		now := time.Now()
 		ev := engine.Event{Kind: "container", Action: "exit", ID: id, Stamp: now.UnixNano(), At: now}
-		s.dirty.add(id, change{fromEvent: true, fast: true, inspect: true, acts: []engine.Event{ev}}, now)
+		w.dirty.add(id, change{fromEvent: true, fast: true, inspect: true, acts: []engine.Event{ev}}, now)
 	})
 	return f
 }
@@ -37,5 +44,5 @@ func (r *Registrator) unwatchAll() {
 			rec.enter(down{})
 		}
 	})
-	r.exits.Wait()
+	r.state.exits.watches.Wait()
 }

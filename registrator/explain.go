@@ -105,9 +105,9 @@ func (r *Registrator) reportTrouble(rec *record, rep *berth.ContainerReport) {
 		}
 		rep.Detail = s
 	}
-	if !rec.delayed.IsZero() && (rep.Reason == "" || rep.Reason == labels.ReasonNotRunning) {
+	if !rec.flaps.delayed.IsZero() && (rep.Reason == "" || rep.Reason == labels.ReasonNotRunning) {
 		rep.Reason = labels.ReasonFlapping
-		add("restarts too often, registered again at " + rec.delayed.UTC().Format("15:04:05 MST"))
+		add("restarts too often, registered again at " + rec.flaps.delayed.UTC().Format("15:04:05 MST"))
 	}
 	if rec.lastErr != nil {
 		if _, ok := rec.phase.(*unseen); ok && len(rec.defs) == 0 {

@@ -3,8 +3,6 @@ package registrator
 import (
 	"slices"
 	"time"
-
-	"berth/registrator/internal/engine"
 )
 
 const (
@@ -14,28 +12,37 @@ const (
 	flapMax    = 30 * time.Second
 )
 
-// noteStart counts a new run of a container. In a crash loop, each start after the third within a minute delays the
-// registration longer. A restart that somebody asked for begins a new count, as a new container does.
-func (s *state) noteStart(rec *record, c *engine.Container, now time.Time) {
-	// Only a restart policy counts its starts. A supervisor such as systemd starts a crashed container as a user would.
-	if crashed := s.crashes.NewRun(rec.id); c.Restarts == 0 && !crashed {
-		rec.starts = nil
+// flapping damps the crash loop of one container. It has no starts if the option is off.
+type flapping struct {
+	starts  []time.Time // within flapWindow
+	delayed time.Time   // too many starts: registered only after this
+}
+
+// start counts a new run, and reports whether its registration is delayed. In a crash loop, each start after the third
+// within a minute delays it longer. A start that somebody asked for begins a new count, as a new container does.
+func (f *flapping) start(askedFor bool, now time.Time) (delayed bool) {
+	if askedFor {
+		f.starts = nil
 	}
-	rec.delayed = time.Time{}
-	rec.starts = append(slices.DeleteFunc(rec.starts, func(t time.Time) bool { return now.Sub(t) >= flapWindow }), now)
-	if extra := len(rec.starts) - flapStarts; extra > 0 && *s.cfg.FlapDamping {
-		rec.delayed = now.Add(min(flapMin<<min(extra-1, 10), flapMax))
-		s.stats.update(func(st *Stats) { st.FlapsDamped++ })
+	f.starts = append(slices.DeleteFunc(f.starts, func(t time.Time) bool { return now.Sub(t) >= flapWindow }), now)
+	f.delayed = time.Time{}
+	extra := len(f.starts) - flapStarts
+	if extra > 0 {
+		f.delayed = now.Add(min(flapMin<<min(extra-1, 10), flapMax))
 	}
+	return extra > 0
+}
+
+func (f *flapping) often(now time.Time) bool {
+	return len(f.starts) > flapStarts && now.Sub(f.starts[len(f.starts)-1]) < flapWindow
 }
 
 // damped reports whether the container waits for a delayed registration, or for a start that will be delayed. One output
 // for all of that time saves writes to the catalog.
-func (s *state) damped(rec *record, now time.Time) bool {
-	often := len(rec.starts) > flapStarts && now.Sub(rec.starts[len(rec.starts)-1]) < flapWindow
-	looping := often && *s.cfg.FlapDamping && len(rec.waking) == 0
+func (rec *record) damped(now time.Time) bool {
+	looping := rec.flaps.often(now) && len(rec.waking) == 0
 	if p, ok := rec.phase.(*running); ok {
-		return !rec.delayed.IsZero() || looping && p.death != nil && p.stop == nil
+		return !rec.flaps.delayed.IsZero() || looping && p.death != nil && p.stop == nil
 	}
 	_, waits := rec.phase.(*restarting)
 	return looping && waits

@@ -208,19 +208,23 @@ func (s *state) updateRunning(rec *record, res *result, now time.Time) {
 	c, last := res.c, rec.lifetime()
 	s.dependants.setChain(rec, res.chain)
 	p, isRunning := rec.phase.(*running)
-	if s.awaitPorts(rec, c, now) && !isRunning {
+	if rec.awaitPorts(c, now) && !isRunning {
 		return // the ports come within a moment, and the names of the services depend on how many there are
 	}
 	if last == nil || last.c.Started != c.Started {
 		isRunning = false // the phase is of an earlier run
-		s.noteStart(rec, c, now)
+		// Only a restart policy counts its starts. A supervisor such as systemd starts a crashed container as a user would.
+		askedFor := !s.crashes.NewRun(rec.id) && c.Restarts == 0
+		if *s.cfg.FlapDamping && rec.flaps.start(askedFor, now) {
+			s.stats.update(func(st *Stats) { st.FlapsDamped++ })
+		}
 	}
 	life := s.newLifetime(res, last)
 	if !isRunning {
 		s.changed = s.changed || s.election.HasLost(rec.id) // rec may get these service IDs now
 		p = &running{}
 		rec.enter(p)
-		p.exit = s.watchExit(c.State.PID, c.ID)
+		p.exit = s.exits.watch(c.State.PID, c.ID)
 	}
 	if p.stop != nil && p.stop.until.IsZero() {
 		p.stop = nil
@@ -245,7 +249,7 @@ type portWait struct {
 
 // awaitPorts asks for another inspect when ports are to be published and are not: Docker Desktop shows them some time
 // after the start.
-func (s *state) awaitPorts(rec *record, c *engine.Container, now time.Time) bool {
+func (rec *record) awaitPorts(c *engine.Container, now time.Time) bool {
 	if rec.ports.started != c.Started {
 		rec.ports = portWait{started: c.Started}
 	}

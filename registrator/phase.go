@@ -160,7 +160,7 @@ func (p *running) criticalSince(now time.Time) time.Time {
 // enter moves rec to phase p.
 func (rec *record) enter(p phase) {
 	if old := rec.vitals(); old != nil && old.exit != nil {
-		_ = old.exit.Close() // ends the goroutine of watchExit
+		_ = old.exit.Close() // ends the goroutine of exitWatcher.watch
 	}
 	rec.phase = p
 }

@@ -34,15 +34,13 @@ type record struct {
 	gates  map[string]*proxylabels.Gate // by the names in its proxy labels
 	waking []labels.Proxied             // those names that the proxy also routes while the container is stopped
 
-	starts  []time.Time // within flapWindow
-	delayed time.Time   // too many starts: registered only after this
-
 	validFrom uint64 // inspects that were sent before this one are out of date
 	failures  int    // of inspects, one after the other
 	lastErr   error
 	retryAt   time.Time
 	dormantAt time.Time // see dormant; zero: it runs
 	ports     portWait
+	flaps     flapping
 	earlyKill *engine.Event   // the last signal that came while the container was not known to run
 	starting  bool            // the last result of isStarting
 	logged    map[string]bool // the causes of logOnce
@@ -123,13 +121,13 @@ func (s *state) settle(rec *record, now time.Time) {
 		rec.retryAt = time.Time{}
 		s.inspects.enqueue(rec.id)
 	}
-	if due(rec.delayed) {
-		rec.delayed = time.Time{}
+	if due(rec.flaps.delayed) {
+		rec.flaps.delayed = time.Time{}
 	}
 	if !onHold {
 		s.setDefs(rec, s.define(rec, now))
 	}
-	own := earliest(rec.retryAt, rec.delayed)
+	own := earliest(rec.retryAt, rec.flaps.delayed)
 	if t := earliest(own, earliest(rec.phase.deadline(), rec.nextGate(now))); t.IsZero() {
 		delete(s.timers, rec.id)
 	} else {
@@ -167,7 +165,7 @@ func (s *state) logRemoved(rec *record) {
 
 // define returns what is to be registered for rec now.
 func (s *state) define(rec *record, now time.Time) []berth.ServiceDefinition {
-	if s.damped(rec, now) {
+	if rec.damped(now) {
 		return critical(rec.defs, "restarting too often")
 	}
 	switch p := rec.phase.(type) {

@@ -53,9 +53,8 @@ type shared struct {
 	stats     counters
 	addresses addressBook
 	dirty     *dirtySet
-	relist    trigger        // list the containers now
-	reconnect trigger        // the event stream is not complete
-	exits     sync.WaitGroup // goroutines of watchExit
+	relist    trigger // list the containers now
+	reconnect trigger // the event stream is not complete
 
 	worked signal.Broadcast // see Watch
 	save   trigger          // write docker.json

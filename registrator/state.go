@@ -33,6 +33,7 @@ type state struct {
 
 	inspects *inspectQueue
 	lists    *listAudit
+	exits    *exitWatcher
 	settings *settingsReader
 	lost     *lostAddresses
 	proxies  *proxies
@@ -62,6 +63,7 @@ func newState(sh *shared) state {
 	s.inspects = newInspectQueue()
 	s.lists = &listAudit{cfg: &sh.cfg, log: sh.log, stats: &sh.stats, records: s.records, inspects: s.inspects,
 		lastEvents: map[string]time.Time{}, unannounced: map[string]time.Time{}}
+	s.exits = &exitWatcher{dirty: sh.dirty}
 	s.settings = &settingsReader{cfg: &sh.cfg, log: sh.log, labels: sh.labels, stats: &sh.stats, engine: s.engineState}
 	s.lost = &lostAddresses{cfg: &sh.cfg, log: sh.log, engine: s.engineState, save: sh.save,
 		held: map[netip.Addr]bool{}, unexamined: newTrigger()}

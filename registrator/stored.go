@@ -104,7 +104,7 @@ func (sr *settingsReader) guessProbe(defs []berth.ServiceDefinition, bridges *be
 func (s *state) watchUnseen() {
 	for id, rec := range s.records {
 		if p, ok := rec.phase.(*unseen); ok && !p.ended {
-			p.exit = s.watchExit(p.PID, id)
+			p.exit = s.exits.watch(p.PID, id)
 		}
 	}
 	s.findEnded()

@@ -36,7 +36,7 @@ func TestStored_ProcessIsWatched(t *testing.T) {
 	s := start()
 	testutil.Equal(t, len(desired(s)[0].Checks), 0)
 	testutil.NoError(t, cmd.Process.Kill())
-	s.exits.Wait()
+	s.exits.watches.Wait()
 	s.applyChanges(time.Now())
 	testutil.Equal(t, desired(s), exited)
 	testutil.Equal(t, desired(start()), exited) // nobody has reaped it yet

@@ -31,7 +31,7 @@ func newProber(cfg Config) proxyprobe.Prober {
 func (r *Registrator) beginTrials(ctx context.Context, now time.Time) {
 	s := &r.state
 	for _, rec := range s.records {
-		if !rec.running() || rec.phase.critical() != "" || !rec.delayed.IsZero() {
+		if !rec.running() || rec.phase.critical() != "" || !rec.flaps.delayed.IsZero() {
 			continue
 		}
 		for _, gate := range rec.gates {
