@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"berth"
-
 	"berth/registrator/internal/engine"
 	"berth/registrator/labels"
 )

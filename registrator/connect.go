@@ -55,6 +55,7 @@ type (
 	disconnected struct{ err error }
 	listResult   struct{ list []engine.Listed }
 	allStatuses  map[string]engine.Summary // by container ID
+	stillRunning map[string]bool           // the IDs of Podman's containers that run and do not stop
 )
 
 // connectLoop connects to the engine again and again until ctx ends.
@@ -238,4 +239,26 @@ func (w *watcher) send(ctx context.Context, m any) {
 	case w.inbox <- m:
 	case <-ctx.Done():
 	}
+}
+
+const (
+	stopPollEvery = time.Second
+	stopPollMax   = 5 * time.Second
+	stopPollRest  = 20 // the pause aims at so many times as long as the list took
+)
+
+// pollStops looks for stopping containers: podman stop sends no event until the process has ended.
+func (w *watcher) pollStops(ctx context.Context, eng *engine.Client) error {
+	for pause := stopPollEvery; backoff.Sleep(ctx, pause) == nil; {
+		began := time.Now()
+		ids, err := eng.ListNotStopping(ctx)
+		// The pause grows slowly, so that one slow list does not hide a whole stop.
+		pause = max(stopPollEvery, min(stopPollRest*time.Since(began), pause*5/4, stopPollMax))
+		if err != nil {
+			w.log.Debug("podman does not list its containers, stops are seen late", "err", err)
+			continue
+		}
+		w.send(ctx, stillRunning(ids))
+	}
+	return nil
 }

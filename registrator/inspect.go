@@ -147,3 +147,15 @@ func retryPause(failures int) time.Duration {
 	d := retryMin << min(max(failures-1, 0), 12)
 	return min(d, retryMax)
 }
+
+// inspectSiblings asks for an inspect of the containers that depend on one that has started.
+func (s *state) inspectSiblings(started *engine.Container) {
+	if started.PodID == "" && started.ComposeLabel("service") == "" {
+		return
+	}
+	for id, rec := range s.records {
+		if rec.running() && rec.last.SiblingOf(started) {
+			s.inspects.enqueue(id)
+		}
+	}
+}

@@ -332,15 +332,3 @@ func (s *state) down(rec *record) {
 	rec.retryAt = time.Time{}
 	s.dependants.setChain(rec, nil)
 }
-
-// inspectSiblings asks for an inspect of the containers that depend on one that has started.
-func (s *state) inspectSiblings(started *engine.Container) {
-	if started.PodID == "" && started.ComposeLabel("service") == "" {
-		return
-	}
-	for id, rec := range s.records {
-		if rec.running() && rec.last.SiblingOf(started) {
-			s.inspects.enqueue(id)
-		}
-	}
-}

@@ -154,3 +154,16 @@ func (a *listAudit) compareDormant(statuses allStatuses, now time.Time) {
 		}
 	}
 }
+
+// inspectStopping asks for an inspect of the containers in service that no longer run.
+func (a *listAudit) inspectStopping(ids stillRunning) {
+	for id, rec := range a.records {
+		if rec.running() && !ids[id] && rec.phase.critical() == "" && !rec.stoppingInPodman() {
+			a.inspects.enqueue(id)
+		}
+	}
+}
+
+func (rec *record) stoppingInPodman() bool {
+	return rec != nil && rec.last != nil && rec.last.State.Stopping()
+}

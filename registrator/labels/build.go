@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/text/spelling"
-
 	"berth"
+	"berth/internal/text/spelling"
 )
 
 // accepted is a port that gets registered, with one place where it is reached.

@@ -1,3 +1,7 @@
+// Package engine is the registrator's only user of Docker's library. It finds the engine, Docker or Podman, and turns its
+// responses and events into plain types. What differs between engines and their versions ends here, as far as it can.
+//
+// A Connector makes a Client for each connection. Clock converts the engine's timestamps, which have no reliable order.
 package engine
 
 import (
@@ -26,6 +30,7 @@ const (
 // another version.
 type Client struct {
 	cli    *client.Client
+	at     endpoint
 	date   atomic.Int64 // Date header of the last answer, unix seconds
 	clock  *Clock
 	detail bool // keep the inspect object for templates
@@ -54,8 +59,12 @@ func (d dateReader) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// newClient prepares a client; nothing is sent yet.
-func newClient(ep endpoint, opts *Options) (*Client, error) {
+// newClient finds the engine, and prepares a client; nothing is sent yet.
+func newClient(opts *Options) (*Client, error) {
+	ep, err := findEndpoint(opts)
+	if err != nil {
+		return nil, err
+	}
 	tr := &http.Transport{MaxIdleConns: 16, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute}
 	if ep.tls != nil {
 		conf, err := ep.tls.load()
@@ -79,7 +88,7 @@ func newClient(ep endpoint, opts *Options) (*Client, error) {
 	case strings.HasPrefix(ep.host, "tcp:"):
 		tr.DialContext = (&net.Dialer{Timeout: 5 * time.Second, KeepAlive: 15 * time.Second}).DialContext
 	}
-	e := &Client{cli: cli, clock: new(Clock), failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
+	e := &Client{cli: cli, at: ep, clock: new(Clock), failing: new(cache[time.Time]), libpodURL: libpodURL(ep)}
 	hc.Transport = dateReader{tr, e} // replaces the tracing of Docker's library
 	return e, nil
 }
@@ -89,11 +98,7 @@ type RawClient = client.Client
 
 // NewRawClient returns a client for other parts of the agent. It connects when it is used.
 func NewRawClient(opts Options) (*RawClient, error) {
-	ep, err := findEndpoint(&opts)
-	if err != nil {
-		return nil, err
-	}
-	e, err := newClient(ep, &opts)
+	e, err := newClient(&opts)
 	if err != nil {
 		return nil, err
 	}
@@ -102,16 +107,6 @@ func NewRawClient(opts Options) (*RawClient, error) {
 
 // Close releases the idle connections.
 func (e *Client) Close() { _ = e.cli.Close() }
-
-// negotiate chooses the API version for this client.
-func (e *Client) negotiate(ctx context.Context) error {
-	p, err := e.cli.Ping(ctx)
-	if err != nil {
-		return err
-	}
-	e.cli.NegotiateAPIVersionPing(p)
-	return nil
-}
 
 // Ping returns nil if the engine responds in time.
 func (e *Client) Ping(ctx context.Context) error {

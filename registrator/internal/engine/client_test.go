@@ -27,7 +27,7 @@ func TestEngine_InspectKnowsWhenAContainerIsGone(t *testing.T) {
 			w.WriteHeader(c.status)
 			fmt.Fprintf(w, `{"message":%q}`, c.message)
 		}))
-		e, err := newClient(endpoint{host: "tcp://" + srv.Listener.Addr().String()}, &Options{})
+		e, err := newClient(&Options{Host: "tcp://" + srv.Listener.Addr().String(), Getenv: func(string) string { return "" }})
 		testutil.NoError(t, err)
 		if _, err = e.inspect(t.Context(), "abc"); err == nil || errors.Is(err, ErrGone) != c.gone {
 			t.Errorf("%d %q: %v", c.status, c.message, err)

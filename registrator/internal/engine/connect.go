@@ -27,16 +27,12 @@ type Connector struct {
 
 // Connect finds the engine, negotiates the API version and asks who the engine is. The caller closes the client.
 func (c *Connector) Connect(ctx context.Context) (*Client, Info, error) {
-	ep, err := findEndpoint(&c.Options)
-	if err != nil {
-		return nil, Info{}, err
-	}
-	eng, err := newClient(ep, &c.Options)
+	eng, err := newClient(&c.Options)
 	if err != nil {
 		return nil, Info{}, err
 	}
 	eng.clock, eng.detail = c.Clock, c.Detail
-	info, err := c.handshake(ctx, eng, ep)
+	info, err := c.handshake(ctx, eng)
 	if err != nil {
 		eng.Close()
 		return nil, Info{}, err
@@ -44,10 +40,12 @@ func (c *Connector) Connect(ctx context.Context) (*Client, Info, error) {
 	return eng, info, nil
 }
 
-func (c *Connector) handshake(ctx context.Context, eng *Client, ep endpoint) (Info, error) {
+func (c *Connector) handshake(ctx context.Context, eng *Client) (Info, error) {
+	ep := eng.at
 	hctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	if err := eng.negotiate(hctx); err != nil {
+	ping, err := eng.cli.Ping(hctx)
+	if err != nil {
 		c.failing = nil
 		err = fmt.Errorf("docker at %s (from %s): %w", ep.host, ep.from, c.dialError(ctx, ep, err))
 		if ep.from == fromDefault {
@@ -55,6 +53,7 @@ func (c *Connector) handshake(ctx context.Context, eng *Client, ep endpoint) (In
 		}
 		return Info{}, err
 	}
+	eng.cli.NegotiateAPIVersionPing(ping)
 	c.failing = cmp.Or(c.failing, eng.failing)
 	eng.failing = c.failing
 	info, err := eng.info(hctx)

@@ -14,18 +14,15 @@ import (
 
 // Listed is a row of the container list.
 type Listed struct {
-	ID, name string
-	state    string
-	Key      string // differs when something about the container has changed
+	ID  string
+	Key string // differs when something about the container has changed
 
 	StartedAfter time.Time // earliest possible start, by the engine's clock; zero: not known
 }
 
 // List returns the running containers, with those that are paused or restarting.
 func (e *Client) List(ctx context.Context) ([]Listed, error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	sums, err := e.cli.ContainerList(ctx, container.ListOptions{})
+	sums, err := e.list(ctx, container.ListOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -41,6 +38,12 @@ func (e *Client) List(ctx context.Context) ([]Listed, error) {
 	return out, nil
 }
 
+func (e *Client) list(ctx context.Context, opts container.ListOptions) ([]container.Summary, error) {
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	return e.cli.ContainerList(ctx, opts)
+}
+
 // Summary is a row of the list that has stopped containers too.
 type Summary struct {
 	ID        string
@@ -52,9 +55,7 @@ type Summary struct {
 
 // ListAll returns all containers, as `docker ps -a` does.
 func (e *Client) ListAll(ctx context.Context) ([]Summary, error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	sums, err := e.cli.ContainerList(ctx, container.ListOptions{All: true})
+	sums, err := e.list(ctx, container.ListOptions{All: true})
 	out := make([]Summary, len(sums))
 	for i, c := range sums {
 		out[i] = Summary{ID: c.ID, Running: c.State == "running", InProject: c.Labels[composePrefix+"project"] != ""}
@@ -62,18 +63,6 @@ func (e *Client) ListAll(ctx context.Context) ([]Summary, error) {
 		out[i].Exited = noCode == nil
 	}
 	return out, err
-}
-
-// listExited returns the IDs of the containers that have run and do not any more.
-func (e *Client) listExited(ctx context.Context) (ids []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	exited := filters.NewArgs(filters.Arg("status", "exited"))
-	sums, err := e.cli.ContainerList(ctx, container.ListOptions{All: true, Filters: exited})
-	for i := range sums {
-		ids = append(ids, sums[i].ID)
-	}
-	return ids, err
 }
 
 // maxUptime is the longest time that a status such as "Up 3 minutes" can mean.
@@ -103,9 +92,9 @@ func maxUptime(status string) (time.Duration, bool) {
 }
 
 func toListed(s *container.Summary) Listed {
-	l := Listed{ID: s.ID, state: s.State}
+	name := ""
 	if len(s.Names) > 0 {
-		l.name = strings.TrimPrefix(s.Names[0], "/")
+		name = strings.TrimPrefix(s.Names[0], "/")
 	}
 	var parts []string
 	for _, p := range s.Ports {
@@ -126,18 +115,18 @@ func toListed(s *container.Summary) Listed {
 	if _, after, ok := strings.Cut(s.Status, "("); ok && s.State == "running" {
 		health = after
 	}
-	l.Key = strings.Join(append([]string{s.State, l.name, health}, parts...), "\x00")
-	return l
+	return Listed{ID: s.ID, Key: strings.Join(append([]string{s.State, name, health}, parts...), "\x00")}
 }
 
 // EachFailedRestart calls found for each stopped container that its restart policy could not start.
 func (e *Client) EachFailedRestart(ctx context.Context, found func(id string)) error {
-	ids, err := e.listExited(ctx)
-	for _, id := range ids {
-		c, failure := e.Inspect(ctx, id)
+	exited := filters.NewArgs(filters.Arg("status", "exited"))
+	list, err := e.list(ctx, container.ListOptions{All: true, Filters: exited})
+	for _, row := range list {
+		c, failure := e.Inspect(ctx, row.ID)
 		switch {
 		case failure == nil && c.HasRestartPolicy && c.State.StartError != "":
-			found(id)
+			found(row.ID)
 		case unanswered(ctx, failure): // an error for one container is no reason to read all again
 			return failure
 		}

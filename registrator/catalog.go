@@ -10,6 +10,8 @@ import (
 	"berth/registrator/internal/proxylabels"
 )
 
+// The meaning of some labels depends on the catalog, which an agent that has just started does not know yet.
+
 // readDomains asks Config.Domains, and reports whether its result has changed.
 func (sr *settingsReader) readDomains() (changed bool) {
 	if sr.cfg.Domains == nil {
@@ -43,4 +45,23 @@ func (sr *settingsReader) domainsFor(rec *record) []domains.Domain {
 		}
 	}
 	return list
+}
+
+// traefikDefines returns labels.Host.TraefikDefines for a container. Until the catalog is known, a
+// reference stays as it is registered, so that a restart of the agent disables no router.
+func (sr *settingsReader) traefikDefines(rec *record) func(string) bool {
+	if sr.cfg.TraefikDefines == nil {
+		return nil
+	}
+	return func(name string) bool {
+		if defined, known := sr.cfg.TraefikDefines(name); known {
+			return defined
+		}
+		rewritten := name[strings.LastIndex(name, ".")+1:] + "@consulcatalog"
+		separator := func(c rune) bool { return c == '=' || c == ',' || c == ' ' }
+		return slices.ContainsFunc(rec.defs, func(d berth.ServiceDefinition) bool {
+			tags := strings.ToLower(strings.Join(d.Tags, ","))
+			return slices.Contains(strings.FieldsFunc(tags, separator), rewritten)
+		})
+	}
 }
