@@ -27,7 +27,7 @@ func TestEngine_InspectKnowsWhenAContainerIsGone(t *testing.T) {
 			w.WriteHeader(c.status)
 			fmt.Fprintf(w, `{"message":%q}`, c.message)
 		}))
-		e, err := newClient(&Options{Host: "tcp://" + srv.Listener.Addr().String(), Getenv: func(string) string { return "" }})
+		e, err := newClient(&Options{Host: "tcp://" + srv.Listener.Addr().String(), Getenv: noVariables})
 		testutil.NoError(t, err)
 		if _, err = e.inspect(t.Context(), "abc"); err == nil || errors.Is(err, ErrGone) != c.gone {
 			t.Errorf("%d %q: %v", c.status, c.message, err)
@@ -46,9 +46,12 @@ func TestSignalNumber(t *testing.T) {
 }
 
 // The attributes of an event contain the labels: a label must not pass for an attribute.
-func TestHostile_LabelsAsEventAttributes(t *testing.T) {
+func TestExitCode_IsNotTakenFromALabel(t *testing.T) {
 	c := &Container{Container: labels.Container{Labels: map[string]string{"exitCode": "0", "signal": "9"}}}
 	if !c.Shadows("exitCode") || !c.Shadows("signal") || c.Shadows("other") {
 		t.Error("labels named like attributes go unnoticed")
+	}
+	if code, known := (&Event{Attrs: c.Labels}).ExitCode(c); known {
+		t.Errorf("got the exit code %d", code)
 	}
 }
