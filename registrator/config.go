@@ -162,8 +162,8 @@ func (c *Config) nodeAddresses() (v4, v6 netip.Addr) {
 	return v4.Unmap(), v6
 }
 
-// Clients returns a function that makes clients for the engine of cfg, for other parts of the agent. A client connects
-// when it is used.
+// Clients returns a function that makes clients for the engine of cfg, for other parts of the agent. Each is a *client.Client
+// of Docker's library, and connects when it is used.
 func Clients(cfg Config) func() (*engine.RawClient, error) {
 	cfg.connect()
 	cfg.Dial = nil // it is for the Registrator's own connections

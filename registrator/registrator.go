@@ -90,8 +90,9 @@ func New(cfg Config) (*Registrator, error) {
 	sh.addresses.changed = cfg.AddressChanged
 	sh.changes.Logger = sh.log
 	sh.loadTopology()
-	dial := engine.Connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: cfg.Tags != "" || cfg.AllowTagTemplates}
-	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: dial},
+	templates := cfg.Tags != "" || cfg.AllowTagTemplates
+	connector := engine.Connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: templates}
+	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: connector},
 		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh)}, nil
 }
 

@@ -25,7 +25,7 @@ func TestEngine_InspectKnowsWhenAContainerIsGone(t *testing.T) {
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			w.WriteHeader(c.status)
-			fmt.Fprintf(w, `{"message":%q}`, c.message)
+			_, _ = fmt.Fprintf(w, `{"message":%q}`, c.message)
 		}))
 		e, err := newClient(&Options{Host: "tcp://" + srv.Listener.Addr().String(), Getenv: noVariables})
 		testutil.NoError(t, err)

@@ -92,7 +92,7 @@ func dialUnix(path string) error {
 	if err != nil {
 		return err
 	}
-	defer syscall.Close(fd)
+	defer func() { _ = syscall.Close(fd) }() // nothing was written
 	if err := syscall.Connect(fd, &syscall.SockaddrUnix{Name: path}); err != nil {
 		return &os.PathError{Op: "connect", Path: path, Err: err}
 	}

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/client"
 
 	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
@@ -31,7 +31,7 @@ var ErrGone = errors.New("no such container")
 // 500 while it removes a container.
 func isGone(err error) bool {
 	text := strings.ToLower(err.Error())
-	return client.IsErrNotFound(err) && strings.Contains(text, "no such container") || strings.HasSuffix(text, "no such container")
+	return errdefs.IsNotFound(err) && strings.Contains(text, "no such container") || strings.HasSuffix(text, "no such container")
 }
 
 // Inspect returns the container, or ErrGone. ref is an ID or a name.

@@ -46,7 +46,7 @@ func (e *Client) getJSON(ctx context.Context, base, path string, into any) error
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
+	defer func() { _ = resp.Body.Close() }() // it is only read
 	if resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%w: %s: %s", errStatus, path, resp.Status)
 		if resp.StatusCode < http.StatusInternalServerError {

@@ -7,15 +7,16 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestExitIsSeenAtOnce(t *testing.T) {
-	cmd := exec.Command("sleep", "600")
+	cmd := exec.CommandContext(t.Context(), "sleep", "600")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer cmd.Wait() // it is killed
-	defer cmd.Process.Kill()
+	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
 	if f := Open(cmd.Process.Pid, "another container's"); f != nil {
 		t.Fatal("a process that is not the container's is watched")
 	}
@@ -29,7 +30,7 @@ func TestExitIsSeenAtOnce(t *testing.T) {
 		files = append(files, f)
 		go func() { ended <- Wait(f) }()
 	}
-	files[0].Close()
+	testutil.NoError(t, files[0].Close())
 	if <-ended {
 		t.Error("a closed watch says that the process ended")
 	}
@@ -38,7 +39,7 @@ func TestExitIsSeenAtOnce(t *testing.T) {
 		t.Fatal("the end is reported before the process ended")
 	case <-time.After(20 * time.Millisecond):
 	}
-	cmd.Process.Kill()
+	testutil.NoError(t, cmd.Process.Kill())
 	select {
 	case ok := <-ended:
 		if !ok {
@@ -47,7 +48,10 @@ func TestExitIsSeenAtOnce(t *testing.T) {
 	case <-time.After(5 * time.Second):
 		t.Error("the end is not seen")
 	}
-	files[1].Close()
+	testutil.NoError(t, files[1].Close())
+	if !HasEnded(cmd.Process.Pid, "") || HasEnded(os.Getpid(), "") {
+		t.Error("a process that nobody has reaped is not told from one that runs")
+	}
 	if f := Open(-1, ""); f != nil {
 		t.Error("no process is watched")
 	}
