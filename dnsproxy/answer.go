@@ -64,7 +64,7 @@ type source struct {
 // maxAge is when an answer is built again in any case, so that a lost notification does not last.
 const maxAge = 10 * time.Second
 
-// briefAge and standbyBusy together bound how late a change in a failover datacenter shows.
+// briefAge and failoverdc.BusyPause together bound how late a change in a failover datacenter shows.
 const briefAge = 250 * time.Millisecond
 
 // count is the number of records for ANSWER.

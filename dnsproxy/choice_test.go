@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/failoverdc"
 	"berth/internal/choice"
 )
 
@@ -116,7 +117,7 @@ func TestChoice_CachedAndPooledResponsesAgreeWithIt(t *testing.T) {
 					s.failOver([]map[string][]string{nil, {"web": {"dc2"}}}[r.IntN(2)])
 				case 2:
 					change("dc2")
-					time.Sleep(standbyBusy + briefAge) // simulated
+					time.Sleep(failoverdc.BusyPause + briefAge) // simulated
 					synctest.Wait()
 				case 3: // the responses come from the cache
 				default:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/failoverdc"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 )
@@ -29,8 +30,8 @@ func (s *Server) Situation(ctx context.Context, service string, entries []*berth
 	set := s.current()
 	b := &build{set: set, dc: set.dc, zones: &s.zones}
 	for {
-		situation, pending := b.situation(s.zones.standbys.of(strings.ToLower(service)), entries)
-		if pending == nil || !pending.wait(ctx) {
+		situation, pending := b.situation(s.zones.failovers.Of(strings.ToLower(service)), entries)
+		if pending == nil || !pending.Wait(ctx) {
 			return situation
 		}
 	}
@@ -70,18 +71,18 @@ func (b *build) now() time.Time {
 }
 
 // situation also returns the first refresh under way that may change the choice of the site.
-func (b *build) situation(list []*standby, local []*berth.HealthEntry) (s choice.Situation, pending *refresh) {
+func (b *build) situation(list []*failoverdc.Site, local []*berth.HealthEntry) (s choice.Situation, pending *failoverdc.Refresh) {
 	s = choice.Situation{Rules: b.rules(), Entries: local}
 	needed, now := !s.Rules.AnyHealthy(choice.Claiming(local)), time.Now()
 	for _, remote := range list {
 		if needed {
 			earlier := s.Site()
-			if r := remote.use(now); pending == nil && (earlier == nil || !earlier.Reachable) {
+			if r := remote.Use(now); pending == nil && (earlier == nil || !earlier.Reachable) {
 				pending = r
 			}
 		}
-		last := remote.last()
-		last.Dead = !last.Reachable && (last.Unusable-b.zones.view().Lag()).Abs() > standbyNotice
+		last := remote.Last()
+		last.Dead = !last.Reachable && (last.Unusable-b.zones.view().Lag()).Abs() > failoverdc.NoticeWithin
 		s.Standbys = append(s.Standbys, last)
 	}
 	return s, pending
@@ -89,13 +90,13 @@ func (b *build) situation(list []*standby, local []*berth.HealthEntry) (s choice
 
 // failOver returns the instances that a name without a datacenter leads to, and moves b to their datacenter. With
 // pending, the query has to wait for that and be planned again.
-func (b *build) failOver(name, tag string, local []*berth.HealthEntry) (_ []*berth.HealthEntry, pending *refresh) {
+func (b *build) failOver(name, tag string, local []*berth.HealthEntry) (_ []*berth.HealthEntry, pending *failoverdc.Refresh) {
 	if len(local) > 0 && local[0].Service != nil { // the name may be an alias
 		name = strings.ToLower(local[0].Service.Name)
 	}
-	list := b.zones.standbys.of(name)
+	list := b.zones.failovers.Of(name)
 	if list == nil && len(local) == 0 {
-		list = b.zones.standbys.of(strings.ReplaceAll(name, "_", "-"))
+		list = b.zones.failovers.Of(strings.ReplaceAll(name, "_", "-"))
 	}
 	if list == nil || b.rules().AnyHealthy(choice.Claiming(local)) {
 		return local, nil
@@ -128,7 +129,7 @@ func (z *zones) settle(ctx context.Context, q *wire.Query, p plan) plan {
 			p = p.inquiry.plan(q)
 			continue
 		}
-		if !p.pending.wait(ctx) {
+		if !p.pending.Wait(ctx) {
 			return plan{answer: p.build.servfail(wire.NoEDE)}
 		}
 		p = z.plan(p.build.set, q)

@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/failoverdc"
 	"berth/internal/testkit/testutil"
 )
 
@@ -61,7 +62,7 @@ func newSites(t *testing.T, change ...func(*Config)) *sites {
 	var err error
 	s.Server, err = New(cfg)
 	testutil.NoError(t, err)
-	testutil.Start(t, s.zones.standbys.run)
+	testutil.Start(t, s.zones.failovers.Run)
 	return s
 }
 
@@ -209,13 +210,13 @@ func TestFailover_OrderOfChoice(t *testing.T) {
 		s.want("10.2.0.2", ordinaryNames...)
 		for _, step := range [][2]string{{"dc2", "10.3.0.1"}, {"dc3", "10.1.0.1"}} {
 			s.run(step[0], isDown)
-			time.Sleep(standbyBusy + briefAge)
+			time.Sleep(failoverdc.BusyPause + briefAge)
 			s.want(step[1], ordinaryNames...)
 		}
 		s.run("dc1")
 		s.want("", ordinaryNames...)
 		s.run("dc2", isUp)
-		time.Sleep(standbyBusy + briefAge)
+		time.Sleep(failoverdc.BusyPause + briefAge)
 		s.want("10.2.0.1", ordinaryNames...)
 
 		s.failOver(nil)
@@ -254,11 +255,11 @@ func TestFailover_SilentDatacenterDelaysOneQuery(t *testing.T) {
 
 		s.run("dc1")
 		s.want("10.2.0.1", ordinaryNames...)
-		testutil.Equal(t, time.Since(began), standbyDelay)
+		testutil.Equal(t, time.Since(began), failoverdc.MaxDelay)
 		time.Sleep(time.Hour)
 		s.want("10.2.0.1", webName)
 		s.run("dc3", isUp)
-		time.Sleep(standbyBusy + briefAge)
+		time.Sleep(failoverdc.BusyPause + briefAge)
 		s.want("10.3.0.1", webName)
 	})
 }
@@ -272,7 +273,7 @@ func TestFailover_ComesBeforeLastKnown(t *testing.T) {
 		s.run("dc1", isDown)
 		s.want("10.1.0.1", webName)
 		s.run("dc2", isUp)
-		time.Sleep(standbyBusy + briefAge)
+		time.Sleep(failoverdc.BusyPause + briefAge)
 		s.want("10.2.0.1", webName)
 	})
 }
@@ -308,9 +309,9 @@ func TestFailover_MeasuresHowLongADatacenterIsUnusable(t *testing.T) {
 		s.run("dc2", status(berth.StatusWarning))
 		testutil.Equal(t, minutesAfter(5*time.Minute), 5)
 		s.run("dc2", isUp)
-		testutil.Equal(t, minutesAfter(standbyIdle), 0)
+		testutil.Equal(t, minutesAfter(failoverdc.IdlePause), 0)
 		s.silence("dc2")
-		testutil.Equal(t, minutesAfter(standbyIdle+remoteWait+5*time.Minute), 5)
+		testutil.Equal(t, minutesAfter(failoverdc.IdlePause+failoverdc.Timeout+5*time.Minute), 5)
 	})
 }
 

@@ -20,7 +20,7 @@ func (s *Server) Findings() []problems.Finding {
 	}
 	return slices.Concat(
 		problems.KindReloadFailed.If(err),
-		problems.KindFailoverDenied.If(s.zones.standbys.refusal()),
+		problems.KindFailoverDenied.If(s.zones.failovers.Refusal()),
 		problems.KindUpstreamsDown.If(s.upstreamsError()),
 		problems.KindDomainLoop.If(s.loopError()),
 	)

@@ -51,7 +51,7 @@ func lastTwo(name []byte, labels int) []byte {
 const spareZones = 256
 
 // changed adds the zones of new names. Zones without names stay until the set has doubled, or the whole catalog changes.
-func (h *hostZones) changed(changes []berth.Change, view func() View, remote *standbys, rules choice.Rules) {
+func (h *hostZones) changed(changes []berth.Change, view func() View, remoteHosts func() map[string]string, rules choice.Rules) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	zones := map[string]bool{}
@@ -74,7 +74,7 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remote *st
 			add(c.Host)
 		case (c.All || c.Domains) && !whole:
 			whole = true
-			for name := range remote.hosts() {
+			for name := range remoteHosts() {
 				add(name)
 			}
 			if v := view(); v != nil {

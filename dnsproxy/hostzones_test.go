@@ -12,15 +12,14 @@ import (
 
 func TestHostZones_DropZonesWithoutNames(t *testing.T) {
 	var zones hostZones
-	var remote standbys
-	remote.byHost.Store(&map[string]string{"app0.lan.": "app"})
+	remote := func() map[string]string { return map[string]string{"app0.lan.": "app"} }
 	has := func(name string) bool {
 		packed, _ := wire.PackName(name)
 		return (*zones.m.Load())[string(packed)]
 	}
 	for i := range 1000 {
 		name := fmt.Sprintf("app%d.lan.", i)
-		zones.changed([]berth.Change{{Host: name}}, func() View { return nil }, &remote, choice.Rules{})
+		zones.changed([]berth.Change{{Host: name}}, func() View { return nil }, remote, choice.Rules{})
 		testutil.Equal(t, has(name) && has("app0.lan."), true)
 	}
 	testutil.Equal(t, has("app1.lan."), false)

@@ -130,7 +130,7 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 		}
 		subject.Services, subject.Exists = serviceNames(entries), true
 	case n.kind != kindService || n.name == "":
-	case subject.Datacenter == "" && (proven || n.tag == "") && s.zones.standbys.of(clean) != nil:
+	case subject.Datacenter == "" && (proven || n.tag == "") && s.zones.failovers.Of(clean) != nil:
 		subject.Services, subject.Exists = []string{clean}, true
 	case proven || n.tag == "" && !n.open && !set.exclude[n.name]:
 		subject.Services, subject.Exists, subject.Short = []string{strings.ToLower(n.name)}, proven, short

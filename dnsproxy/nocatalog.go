@@ -30,7 +30,7 @@ func (z *zones) hasCatalog() bool {
 // recallHosts makes the complete names of a lastKnown view known, since no change of the catalog will.
 func (z *zones) recallHosts() {
 	if _, ok := z.view().(lastKnown); ok {
-		z.hosts.changed([]berth.Change{{All: true}}, z.view, &z.standbys, z.checkRules())
+		z.hosts.changed([]berth.Change{{All: true}}, z.view, z.failovers.Hosts, z.checkRules())
 	}
 }
 

@@ -150,7 +150,7 @@ func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error)
 		found = found && !in.fromAnAgent(q)
 		switch {
 		case in.lacking != nil && in.lacking.pending != nil:
-			in.lacking.pending.wait(ctx)
+			in.lacking.pending.Wait(ctx)
 		case claimed, found && in.lacking == nil:
 			return true, nil
 		case in.lacking != nil:

@@ -16,6 +16,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/failoverdc"
 	"berth/dnsproxy/internal/recent"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
@@ -105,10 +106,10 @@ func New(cfg Config) (*Server, error) {
 		s.zones.hosts.recent.Hold(name, recent.Claim{Service: name, Label: slices.Contains(cfg.FormerLabelHosts, name)})
 	}
 	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
-	s.zones.standbys = standbys{
-		ask: cfg.Remote, wanted: cfg.Failovers, healthy: s.healthyElsewhere, changed: make(chan struct{}, 1),
-		renamed: func() { s.CatalogChanged([]berth.Change{{All: true}}) },
-	}
+	s.zones.failovers = failoverdc.New(failoverdc.Config{
+		Remote: cfg.Remote, Wanted: cfg.Failovers, Healthy: s.healthyElsewhere,
+		Renamed: func() { s.CatalogChanged([]berth.Change{{All: true}}) },
+	})
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
 	}
@@ -142,7 +143,7 @@ func (s *Server) Run(ctx context.Context) error {
 	g.Go(func() error { return s.watchFiles(gctx) })
 	g.Go(func() error { return s.followBridges(gctx) })
 	g.Go(func() error { return s.zones.remotes.run(gctx) })
-	g.Go(func() error { return s.zones.standbys.run(gctx) })
+	g.Go(func() error { return s.zones.failovers.Run(gctx) })
 	g.Go(func() error { return s.queryLog.run(gctx) })
 	for _, b := range s.listeners.list() {
 		s.serve(gctx, g, b)
@@ -198,8 +199,8 @@ func (s *Server) CatalogChanged(changes []berth.Change) {
 	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Domains }) {
 		s.zones.hosts.readDomains(s.forwarder)
 	}
-	s.zones.hosts.changed(changes, s.zones.view, &s.zones.standbys, s.zones.checkRules())
-	if s.zones.standbys.update() {
+	s.zones.hosts.changed(changes, s.zones.view, s.zones.failovers.Hosts, s.zones.checkRules())
+	if s.zones.failovers.Update() {
 		s.zones.versions.changed([]berth.Change{{All: true}})
 	}
 	s.zones.versions.changed(changes)

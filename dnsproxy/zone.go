@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/failoverdc"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 	"berth/internal/dropin/dnsmasq"
@@ -26,7 +27,7 @@ type zones struct {
 	view      func() View
 	versions  versions
 	remotes   remotes
-	standbys  standbys
+	failovers *failoverdc.Follower
 	failed    atomic.Pointer[choice.Hosts] // see Server.SetHosts
 	suspect   atomic.Pointer[choice.Hosts] // likewise
 	forwarder *forward.Forwarder           // for the targets of aliases
@@ -38,12 +39,12 @@ type zones struct {
 // plan is how a question will be answered. One of answer, remote, pending, cname and route is set.
 type plan struct {
 	answer  *answer
-	once    bool           // answer is for this question only
-	remote  *catalogName   // takes a question to another datacenter: see remote.go
-	pending *refresh       // of a failover datacenter, after which the plan is made again: see fallback.go
-	cname   string         // host name to follow: see chase.go
-	ttl     uint32         // of the CNAME
-	route   *forward.Route // upstreams to ask
+	once    bool                // answer is for this question only
+	remote  *catalogName        // takes a question to another datacenter: see remote.go
+	pending *failoverdc.Refresh // of a failover datacenter, after which the plan is made again: see fallback.go
+	cname   string              // host name to follow: see chase.go
+	ttl     uint32              // of the CNAME
+	route   *forward.Route      // upstreams to ask
 	build   *build
 
 	fallback *answer  // with route: the answer unless an upstream knows the name
@@ -217,7 +218,7 @@ func (z *zones) catalog(b *build, labels []string) plan {
 		r.instances = ownPorts(v, r.instances, b.at < 0)
 	}
 	if n.kind == kindService && n.dc == "" {
-		var pending *refresh
+		var pending *failoverdc.Refresh
 		if r.instances, pending = b.failOver(n.name, n.tag, r.instances); pending != nil {
 			return plan{pending: pending, build: b.clone()}
 		}
