@@ -1,5 +1,5 @@
 # `make demo` shows the product and `make test` runs its tests. Both set the machine up first
-# (scripts/setup.sh). `make help` lists the other targets.
+# (scripts/setup.sh). `make help` lists the common targets.
 
 VERSION     ?= $(shell cat internal/version/VERSION)
 # The go command finds the commit by itself in a clone, but not in a worktree.
@@ -25,7 +25,12 @@ version: ## print the version and the commit of a build
 clean: ## remove bin, build and dist
 	rm -rf bin build dist
 
-help: ## print this list
+COMMON := build demo install test lint fetch race e2e fault hosts docs browser
+help: ## the common targets
+	@for target in $(COMMON); do $(MAKE) -s help-all | grep "^  $$target "; done
+	@printf '\n%s\n' 'Test one package with `go test -short ./DIRECTORY`. `make help-all` lists every target.'
+
+help-all: ## every target
 	@awk '/^##@ / {printf "\n%s\n", substr($$0, 5)} \
 		/^[a-z0-9-]+:.*## / {split($$0, parts, "## "); sub(/:.*/, ""); printf "  %-17s %s\n", $$0, parts[2]}' $(MAKEFILE_LIST)
 
