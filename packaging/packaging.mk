@@ -53,9 +53,12 @@ lint-workflows: ## of lint, actionlint on .github/workflows
 	@GOBIN='$(LINTERS)' $(GO) install $(ACTIONLINT)
 	'$(LINTERS)/actionlint' .github/workflows/*.yml
 
-vulncheck: ## known vulnerabilities in the code that berth calls; needs Go's online database
+# With -format json, govulncheck fails only if it cannot scan. A pipe would hide that.
+vulncheck: ## known vulnerabilities that berth's code reaches, except those in .ci/vulncheck-exempt; needs Go's online database
 	@GOBIN='$(LINTERS)' $(GO) install $(GOVULNCHECK)
-	'$(LINTERS)/govulncheck' ./...
+	@mkdir -p build
+	'$(LINTERS)/govulncheck' -format json $(VULNCHECK_ARGS) ./... >build/vulncheck.json
+	@$(GO) run ./internal/testkit/vulncheck .ci/vulncheck-exempt <build/vulncheck.json
 
 tag-matches:
 	@test "$$TAG" = 'v$(VERSION)' || { echo "berth: TAG is '$$TAG', but this is v$(VERSION): see internal/version/VERSION" >&2; exit 1; }

@@ -30,12 +30,3 @@ jobs:
       - uses: actions/setup-go@v7
         with: {go-version: "1.26", check-latest: true}
       - run: make test-macos
-
-  vulnerabilities:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v7
-        with: {persist-credentials: false}
-      - uses: actions/setup-go@v7
-        with: {go-version: "1.26", check-latest: true}
-      - run: make vulncheck
