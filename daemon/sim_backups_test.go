@@ -23,6 +23,7 @@ func (c *cluster) timesToBackUp(size, hosts, rounds int, end func(*host)) []time
 }
 
 func TestBackup_OfARackTakesOverWithinAMedianOfTenSeconds(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, rackEnds, func(c *cluster, end func(*host)) {
 		took := c.timesToBackUp(8, 12, 5, end)
 		testutil.NoError(c.t, expect(took[len(took)/2] <= 10*time.Second, "it took %v", took))

@@ -78,6 +78,7 @@ func (c *cluster) startRack(size, hosts int) (rack []*host) {
 }
 
 func TestSilentRack_LeavesDNSWithinAMedianOfFiveSeconds(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		took := c.timesToOmit(5, c.startRack(8, 12)...)
 		testutil.NoError(c.t, expect(took[len(took)/2] <= 5*time.Second, "it took %v", took))
@@ -96,6 +97,7 @@ func TestSilentRack_IsNotAnAgentThatReachesOnlyItsServer(t *testing.T) {
 }
 
 func TestSilentHost_LeavesDNSWithinAMedianOfThreeSeconds(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		a, _ := c.startServices(4)
 		took := c.timesToOmit(41, a)
@@ -104,6 +106,7 @@ func TestSilentHost_LeavesDNSWithinAMedianOfThreeSeconds(t *testing.T) {
 }
 
 func TestSilentHost_BackupsAndLastInstancesWaitForConfirmation(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		a, b := c.startServices(2)
 		a.powerOff()
@@ -114,6 +117,7 @@ func TestSilentHost_BackupsAndLastInstancesWaitForConfirmation(t *testing.T) {
 }
 
 func TestSilentHost_IsAProblemWithoutALeaderToo(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		a, b := c.startServices(2)
 		c.servers[0].powerOff()
@@ -123,6 +127,7 @@ func TestSilentHost_IsAProblemWithoutALeaderToo(t *testing.T) {
 }
 
 func TestSilentHost_IsNotARestartingAgent(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		a, b := c.startServices(2)
 		c.always(b.resolves("web.service", a.ip, b.ip))
@@ -137,6 +142,7 @@ func TestSilentHost_IsNotARestartingAgent(t *testing.T) {
 
 // The host's own connections and datagrams pass, so gossip takes it back after its failure.
 func TestSilentHost_StaysOutWhileItAcceptsNoConnection(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		a, b := c.startServices(2)
 		c.cut(a, c.hosts()...)
@@ -161,6 +167,7 @@ func TestSilentHost_StaysOutWhileItAcceptsNoConnection(t *testing.T) {
 
 // Such clusters work, since gossip also probes by way of other members.
 func TestSilentHost_IsNotOneBehindAFirewallThatWasAlwaysThere(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]memnet.Link{"for TCP": {NoConnect: true}, "for all": memnet.Cut}, func(c *cluster, firewall memnet.Link) {
 		c.prepare(1, 2)
 		a, b := c.clients[0], c.clients[1]
@@ -180,6 +187,7 @@ func TestSilentHost_IsNotOneBehindAFirewallThatWasAlwaysThere(t *testing.T) {
 
 // The disk says that the host is alive, and so does the catalog of the only server for a minute.
 func TestSilentHost_OnDiskIsCalledLikeAnyOther(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]int{"by a client": 2, "by the only server": 0}, func(c *cluster, restarts int) {
 		a, b := c.startServices(2)
 		h := c.hosts()[restarts]
@@ -240,6 +248,7 @@ func (c *cluster) disturb(a, b *host, loss float64, pause, length time.Duration)
 
 // Under loss, gossip itself fails a living host on rare occasions, and a backup then takes over by design.
 func TestLossAndPauses_EmptyNoNameAndPromoteNoBackup(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]bool{"with a leader": true, "without": false}, func(c *cluster, leader bool) {
 		a, b := c.startServices(3)
 		if !leader {

@@ -151,6 +151,7 @@ func TestOutage_TheAPIKeepsItsConsistency(t *testing.T) {
 }
 
 func TestOutage_ADrainIsKnownToBeComplete(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, outages, func(c *cluster, begin func(*cluster, *host) func()) {
 		c.startCertified(2)
 		a, b := c.clients[0], c.clients[1]
@@ -176,6 +177,7 @@ func TestOutage_ADrainIsKnownToBeComplete(t *testing.T) {
 }
 
 func TestOutage_AHostReturns(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]func(c *cluster, h *host){
 		"from a restart":   func(c *cluster, h *host) { c.servers[0].powerOff(); time.Sleep(time.Minute); h.restart(); h.kill() },
 		"from a power cut": func(c *cluster, h *host) { c.servers[0].powerOff(); h.powerOff(); time.Sleep(time.Minute) },
@@ -210,6 +212,7 @@ func TestOutage_AHostReturns(t *testing.T) {
 }
 
 func TestOutage_ARestartForgetsNothing(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]func(*host){"restart": (*host).restart, "crash": func(h *host) { h.kill(); h.start() }},
 		func(c *cluster, restart func(*host)) {
 			c.startCertified(2)
@@ -240,6 +243,7 @@ func TestOutage_ARestartForgetsNothing(t *testing.T) {
 
 // The neighbour has had a leader all along.
 func TestOutage_ACutOffHostRestarts(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.startCertified(2)
 		a, b := c.clients[0], c.clients[1]
@@ -286,6 +290,7 @@ func TestOutage_WithoutCertificatesNoHostSpeaks(t *testing.T) {
 
 // The agent at c1's address has c1's name and the gossip key, but the certificate of c3.
 func TestOutage_AHostSpeaksOnlyForItsOwnNode(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.startCertified(3)
 		a, b, other := c.clients[0], c.clients[1], c.clients[2]

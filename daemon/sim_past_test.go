@@ -142,6 +142,7 @@ func TestPast_ALateReplicaIsNotNewer(t *testing.T) {
 }
 
 func TestPast_ARestoreBringsBackOnlyWhatNoAgentOwns(t *testing.T) {
+	testutil.Long(t)
 	prune := func(h *host) {
 		h.stop()
 		h.c.servers[0].mustPut("/v1/agent/force-leave/"+h.name()+"?prune", "")
@@ -182,6 +183,7 @@ func TestPast_ARestoreBringsBackOnlyWhatNoAgentOwns(t *testing.T) {
 
 // The removal of a server replaces the gossip key and the authority.
 func TestOutage_AHostThatHasMissedNewKeysIsStillHeard(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.prepare(3, 2)
 		c.certify()
@@ -237,6 +239,7 @@ func TestPast_TheWitnessBootsAfterTheServer(t *testing.T) {
 }
 
 func TestPast_ARecoveryBringsNothingBack(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]bool{"by its own replica": false, "by a witness": true}, func(c *cluster, witness bool) {
 		server, a, b := c.startHolding(3, true)
 		a.deployThree()

@@ -23,6 +23,7 @@ func (h *host) lists(kind problems.Kind, want bool) condition {
 }
 
 func TestPromise_AClientsProblemIsListedWithin1s(t *testing.T) {
+	testutil.Long(t)
 	type trouble struct {
 		kind       problems.Kind
 		begin, end func(h *host)

@@ -31,6 +31,7 @@ func (c *cluster) awaitRenamed(h *host, former string) {
 }
 
 func TestPromise_Rename_ServerStaysOneVoter(t *testing.T) {
+	testutil.Long(t)
 	type variant struct {
 		servers int
 		pick    func(*cluster) *host
@@ -61,6 +62,7 @@ func TestPromise_Rename_ServerStaysOneVoter(t *testing.T) {
 }
 
 func TestPromise_Rename_ClientIsBackWithin3s(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(3, 2)
 		h, server := c.clients[0], c.servers[0]
@@ -77,6 +79,7 @@ func TestPromise_Rename_ClientIsBackWithin3s(t *testing.T) {
 }
 
 func TestPromise_Rename_WithANewAddress(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(1, 1)
 		h, server := c.clients[0], c.servers[0]

@@ -23,6 +23,7 @@ func (c *cluster) serving(h *host) {
 var eitherRole = map[string]func(*cluster) *host{"leader": (*cluster).leader, "follower": (*cluster).follower}
 
 func TestPromise_ThreeServersFormWithin2s(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.prepare(3, 0)
 		each(c.servers, (*host).start)
@@ -31,6 +32,7 @@ func TestPromise_ThreeServersFormWithin2s(t *testing.T) {
 }
 
 func TestPromise_LeaderKilled_WritesWithin2500ms(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(3, 1)
 		client := c.clients[0]
@@ -49,6 +51,7 @@ func TestPromise_LeaderKilled_WritesWithin2500ms(t *testing.T) {
 }
 
 func TestPromise_LeaderStops_HandsOverWithin3s(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(3, 1)
 		check := c.keepWriting(c.clients[0])
@@ -65,6 +68,7 @@ func TestPromise_LeaderStops_HandsOverWithin3s(t *testing.T) {
 }
 
 func TestPromise_AllServersGone_DNSGoesOn(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(3, 1)
 		client := c.clients[0]
@@ -91,6 +95,7 @@ func TestPromise_AllServersGone_DNSGoesOn(t *testing.T) {
 }
 
 func TestPromise_TwoServersOneLeavesAndReturns(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, eitherRole, func(c *cluster, pick func(*cluster) *host) {
 		c.start(2, 0)
 		c.servers[0].writeKeys("before", 3)
@@ -112,6 +117,7 @@ func TestPromise_TwoServersOneLeavesAndReturns(t *testing.T) {
 }
 
 func TestPromise_DataDirWiped_ServicesBackWithinOneSync(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, eitherRole, func(c *cluster, pick func(*cluster) *host) {
 		c.start(3, 1)
 		client := c.clients[0]
@@ -139,6 +145,7 @@ func TestPromise_DataDirWiped_ServicesBackWithinOneSync(t *testing.T) {
 }
 
 func TestPromise_ServerNewIP(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, eitherRole, func(c *cluster, pick func(*cluster) *host) {
 		c.start(3, 1)
 		check := c.keepWriting(c.clients[0])
@@ -168,6 +175,7 @@ func (c *cluster) pin(client, server *host) {
 }
 
 func TestPromise_StaleServer_ClientsSwitchWithin5s(t *testing.T) {
+	testutil.Long(t)
 	simulateEach(t, map[string]bool{"host certificates": true, "a gossip key": false}, func(c *cluster, certified bool) {
 		c.prepare(3, 1)
 		if certified {
@@ -185,6 +193,7 @@ func TestPromise_StaleServer_ClientsSwitchWithin5s(t *testing.T) {
 }
 
 func TestPromise_LeaderUnreachable_ClientUsesAFollower(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(3, 1)
 		client, leader := c.clients[0], c.leader()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/testkit/testutil"
 )
 
 // pair is two hosts with three services: both has an instance on each and an external one, db has its backup on the
@@ -60,6 +61,7 @@ func (p pair) awaitTakeover() {
 }
 
 func TestTwoHosts_SurviveTheLossOfEither(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	losses := map[string]func(*host){"power": (*host).powerOff, "kill": (*host).kill, "shutdown": (*host).stop}
 	for _, role := range []string{"server", "client", "leader", "follower"} {
@@ -85,6 +87,7 @@ func TestTwoHosts_SurviveTheLossOfEither(t *testing.T) {
 }
 
 func TestTwoHosts_Restarts(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		p := c.startPair("server")
 		for _, h := range c.hosts() {
@@ -103,6 +106,7 @@ func TestTwoHosts_Restarts(t *testing.T) {
 
 // The returning server takes the dead host for alive, and by then gossip has forgotten it.
 func TestFailedHost_StaysOutWhenALeaderReturns(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.prepare(1, 2)
 		each(c.hosts(), func(h *host) { h.set(settings{"reconnect_timeout": "2s"}); h.start() })
@@ -122,6 +126,7 @@ func TestFailedHost_StaysOutWhenALeaderReturns(t *testing.T) {
 
 // The server leads at once, and gossip never meets the client, so the catalog has it as alive for a minute.
 func TestFailedHost_DiesWhileTheOnlyServerIsDown(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		p := c.startPair("client")
 		p.standby.signal(syscall.SIGUSR2)

@@ -13,6 +13,7 @@ import (
 
 // Gossip needs minutes to fail the last of many hosts.
 func TestProblems_EachVanishedHostIsOne(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.start(1, 24)
 		leader, gone := c.servers[0], c.clients[1:]

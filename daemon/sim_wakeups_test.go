@@ -69,6 +69,7 @@ var louder = []difference{
 }
 
 func TestWakeups(t *testing.T) {
+	testutil.Long(t)
 	consul := recordedWakeups(t)
 	type vantage struct {
 		client bool

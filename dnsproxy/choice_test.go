@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/dnsproxy/internal/failoverdc"
 	"berth/internal/choice"
+	"berth/internal/testkit/testutil"
 )
 
 // randomInstance has an address and a port of its own. What decides about a whole response is so rare that it comes and
@@ -90,6 +91,7 @@ func (s *sites) compare(situation choice.Situation, seen map[choice.Verdict]int)
 }
 
 func TestChoice_CachedAndPooledResponsesAgreeWithIt(t *testing.T) {
+	testutil.Long(t)
 	seen, failedOver, pooled, cached := map[choice.Verdict]int{}, 0, 0, 0
 	for seed := range 8 {
 		synctest.Test(t, func(t *testing.T) {

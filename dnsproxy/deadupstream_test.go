@@ -46,6 +46,7 @@ func awaitShedding(t *testing.T, s *Server) {
 }
 
 func TestTwin_DeadUpstreamCostsOnlyItsOwnNames(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	for name, floods := range map[string][][2]string{
 		"one client":   {{"127.0.0.1", "a.vpn"}},
@@ -75,6 +76,7 @@ func TestTwin_DeadUpstreamCostsOnlyItsOwnNames(t *testing.T) {
 
 // The dead server may be behind the default upstream, as with systemd-resolved or a company's forwarder.
 func TestTwin_DeadDomainBehindTheDefaultUpstream(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	u := dnstest.NewUpstream(t)
 	u.Behave(forNames(".vpn.", dnstest.Silent, answerAll(outsideIP, 0)))
@@ -88,6 +90,7 @@ func TestTwin_DeadDomainBehindTheDefaultUpstream(t *testing.T) {
 }
 
 func TestTwin_StaleNamesNeedNoSlot(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	u := dnstest.NewUpstream(t, "old.test. 1 A 192.0.2.1")
 	s := start(t, sample(), upstreams(u), func(c *Config) { c.Limits.PerClient = 5 })

@@ -14,6 +14,7 @@ import (
 
 // The servers start together, so those that must report nothing have had as long as the one that must.
 func TestFindings_AllUpstreamsDead(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	serve := func(list ...behaviour) (*Server, *dnstest.Upstream) {
 		var ups []*dnstest.Upstream

@@ -143,6 +143,7 @@ func TestForwarder_TopOfTheTree(t *testing.T) {
 
 // TestZone_TooManyInstances limits the answers for a service with far too many instances.
 func TestZone_TooManyInstances(t *testing.T) {
+	testutil.Long(t)
 	c := many(maxInstances + 500)
 	s := start(t, c, func(cfg *Config) { cfg.Limits.TCPConns = 4 })
 	m := ask(t, s, "big.service.consul", "A", "tcp")

@@ -202,6 +202,7 @@ func stub(t *testing.T, addr string, query []byte) []string {
 func withoutFilter(c *Config) { c.Forward.StopRebind = forward.RebindOff }
 
 func TestTwin_GeneratedResponses(t *testing.T) {
+	testutil.Long(t)
 	u, queries := generatedUpstream(t)
 	s := start(t, sample(), upstreams(u), withoutFilter)
 	for _, query := range queries {
@@ -213,6 +214,7 @@ func TestTwin_GeneratedResponses(t *testing.T) {
 }
 
 func TestTwin_GeneratedResponsesBesideDnsmasq(t *testing.T) {
+	testutil.Long(t)
 	u, queries := generatedUpstream(t)
 	peer := startDnsmasq(t, u)
 	s := start(t, sample(), upstreams(u), withoutFilter)

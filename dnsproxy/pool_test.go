@@ -57,6 +57,7 @@ func describe(a *answer) []string {
 }
 
 func TestPool_SameAnswersAsWithoutIt(t *testing.T) {
+	testutil.Long(t)
 	set := newHandler(t, newCatalog(), "big.", dns.TypeA, false).s.zones.set.Load()
 	for seed := range 16 {
 		r := rand.New(rand.NewPCG(uint64(seed), 0))
@@ -122,6 +123,7 @@ func (h *handler) setStatus(c *catalog, i int, st string) {
 }
 
 func TestPool_ChangeCostsOnlyTheChange(t *testing.T) {
+	testutil.Long(t)
 	for name, typ := range map[string]uint16{
 		"big.service.consul.": dns.TypeA, "a.big.service.consul.": dns.TypeA, "_big._tcp.service.consul.": dns.TypeSRV,
 		"shop.example.lan.": dns.TypeA,
@@ -147,6 +149,7 @@ func TestPool_ChangeCostsOnlyTheChange(t *testing.T) {
 }
 
 func TestPool_DrawsFromAllInstancesByWeight(t *testing.T) {
+	testutil.Long(t)
 	const n, heavy, queries = maxInstances + 1000, 1000, 4000
 	c := largeService(n)
 	for _, e := range c.services["big"][n-heavy:] {

@@ -29,6 +29,7 @@ func wantLimit(t *testing.T, problems []string, limit int) {
 }
 
 func TestLimits_Lines(t *testing.T) {
+	testutil.Long(t)
 	agent := testAgent
 	agent.Lookup = nil
 	for line, c := range map[string]struct{ lines, limit int }{
