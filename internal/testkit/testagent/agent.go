@@ -58,7 +58,8 @@ func Isolate() {
 	offline := func(argv ...string) *exec.Cmd {
 		return exec.Command("unshare", append([]string{"-n", "sh", "-ec", `ip link set lo up; exec "$@"`, "sh"}, argv...)...)
 	}
-	if os.Getenv(isolatedVariable) != "" || offline("true").Run() != nil {
+	// A process of testutil.Offline has its namespace already, and is root there even if the user is not.
+	if os.Getenv(isolatedVariable) != "" || os.Getenv(testutil.OfflineVariable) != "" || offline("true").Run() != nil {
 		return
 	}
 	cmd := offline(os.Args...)

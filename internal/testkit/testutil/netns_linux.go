@@ -14,16 +14,13 @@ import (
 	"unsafe"
 )
 
-// offlineVariable has the name of the test for which Offline has started this process.
-const offlineVariable = "BERTH_TEST_OFFLINE"
-
 // Offline runs body in a network namespace that has only loopback, with all programs that it starts. It is for tests
 // that name addresses of others, so that nothing leaves the machine when the guard under test is broken. The test
 // runs again in a new process, so whatever precedes the call is done twice. Without namespaces the test is skipped,
 // or fails with CI=true.
 func Offline(t *testing.T, body func(t *testing.T)) {
 	t.Helper()
-	if os.Getenv(offlineVariable) == t.Name() {
+	if os.Getenv(OfflineVariable) == t.Name() {
 		NoError(t, raiseLoopback())
 		body(t)
 		return
@@ -34,7 +31,7 @@ func Offline(t *testing.T, body func(t *testing.T)) {
 		cmd.Args = append(cmd.Args, fmt.Sprint("-test.timeout=", time.Until(deadline)*9/10))
 	}
 	var out bytes.Buffer
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), offlineVariable+"="+t.Name()), &out, &out
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), OfflineVariable+"="+t.Name()), &out, &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	if os.Geteuid() != 0 {
 		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
@@ -70,7 +67,7 @@ func noNamespace(t *testing.T, err error) {
 // errNoLoopback is what a user gets who may make a namespace but has no capabilities in it, as on Ubuntu 24.04.
 const errNoLoopback = "loopback cannot be brought up"
 
-// raiseLoopback refuses a namespace that is connected to anything, as when offlineVariable is set by hand.
+// raiseLoopback refuses a namespace that is connected to anything, as when OfflineVariable is set by hand.
 func raiseLoopback() error {
 	links, err := net.Interfaces()
 	if err != nil {
@@ -78,7 +75,7 @@ func raiseLoopback() error {
 	}
 	for _, link := range links {
 		if link.Flags&net.FlagUp != 0 {
-			return fmt.Errorf("%s is up, so this is no new namespace: unset %s", link.Name, offlineVariable)
+			return fmt.Errorf("%s is up, so this is no new namespace: unset %s", link.Name, OfflineVariable)
 		}
 	}
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, 0)

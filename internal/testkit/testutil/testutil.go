@@ -13,6 +13,9 @@ import (
 	"time"
 )
 
+// OfflineVariable has the name of the test for which Offline has started this process.
+const OfflineVariable = "BERTH_TEST_OFFLINE"
+
 // Equal fails the test unless got and want are deeply equal.
 func Equal(t testing.TB, got, want any) {
 	t.Helper()
