@@ -18,6 +18,9 @@ ifeq ($(CI),true)
 export BERTH_REQUIRE_DOCKER := 1
 endif
 
+# A test leaves CI only by calling testutil.Long. Patterns of names divide a package between two suites of CI, or are
+# shortcuts, and internal/testkit/suites tests that no name falls between them.
+
 ##@ Tests (CONTRIBUTING.md)
 
 test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
@@ -40,21 +43,23 @@ test-static: ## lint, darwin and go-api
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@$(SUITES) lint darwin go-api
 
-# race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. Of the others the
-# longest start first, so that all lanes end together.
+# race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. fault-short and
+# e2e-short mostly wait, and share the CPUs only with each other. Of the others the longest start first, so that all
+# lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root on Debian or Ubuntu
-	@BERTH_REQUIRE_DOCKER=1 RELEASES_ARGS='-short -skip TestGoAPI' $(SUITES) race then demos then journey \
-		then docs releases browser schedule e2e-engine host-dns portable install-test resolver-plain compat-locks
+	@BERTH_REQUIRE_DOCKER=1 $(SUITES) race then demos then journey then fault-short e2e-short \
+		then docs releases-short browser schedule host-dns portable install-test hosts-short compat-short
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
-test-long: test-tools ## the suites that CI leaves out; needs root on Debian or Ubuntu
+test-long: test-tools ## the suites with their long tests, and those that CI leaves out; needs root on Debian or Ubuntu
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
-		hosts-long e2e-long fault-long churn journey-clients releases compat engine-oldest image-multistage \
-		then demos-long then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
+		hosts e2e fault churn journey-clients releases compat engine-oldest image-multistage \
+		then docs-long then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
 
 test-tools: build
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc libc6-dev musl-tools strace
 	@for tag in fault hosts releases; do $(PRECOMPILE) -tags $$tag ./test/$$tag >/dev/null || exit; done
+	@$(filter-out -test,$(PRECOMPILE)) -tags portable ./cmd/berth >/dev/null # a test of e2e builds it
 
 test-all: ## every test: test-static, test, test-system and test-long
 	@for stage in test-static test test-system test-long; do $(MAKE) --no-print-directory $$stage || exit; done
@@ -79,38 +84,31 @@ host-dns: ## `berth host install` with real resolvers, network managers and dock
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	@$(BERTH_FETCH) e2e
-	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) ./test/e2e
+	$(GOTEST) -tags e2e -timeout 40m -parallel $(WAITERS) ./test/e2e
 
 QUICK := TestContainer_|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand ./test/e2e ./test/docs
+	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -short -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand \
+		./test/e2e ./test/docs
 
-ENGINE := TestEngine_[^S]
-e2e-engine: build ## of e2e, restarts of dockerd, network modes, health checks and restart policies
+e2e-short: build ## e2e without e2e-quick and the long tests
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -run '$(ENGINE)' ./test/e2e
-
-e2e-long: build ## the rest of e2e
-	@$(BERTH_FETCH) e2e
-	$(GOTEST) -tags e2e -timeout 25m -parallel $(WAITERS) -skip '$(QUICK)|$(ENGINE)' ./test/e2e
+	$(GOTEST) -tags e2e -timeout 15m -parallel $$((4 * $(CPUS))) -short -skip '$(QUICK)' ./test/e2e
 
 # The tests of the other packages take Linux for granted, or are too long to run twice.
 PORTABLE := ./dnsproxy/... ./test/portable ./cmd/berth/internal/proctree ./agent/journal \
 	./internal/dropin/dnsmasq ./internal/host/sockets
-# These are slow, and use sockets only as quicker tests do.
-PORTABLE_SKIP := TestFindings_AllUpstreamsDead|TestZone_TooManyInstances|TestChoice_|TestPool_|TestLimits_Lines
-PORTABLE_SKIP := $(PORTABLE_SKIP)|TestTwin_(Dead|Stale|Generated)|TestServer_ChangesAtFullRate
 ifeq ($(shell uname -s),Darwin)
 # These need /proc, an interface named lo, or another loopback address than 127.0.0.1.
-PORTABLE_SKIP := $(PORTABLE_SKIP)|TestDrops_|^TestOwn|TestHolder_|TestListenTCP_PortInUse|TestNew_Errors|TestServer_OptionalAddr
+PORTABLE_SKIP := TestDrops_|^TestOwn|TestHolder_|TestListenTCP_PortInUse|TestNew_Errors|TestServer_OptionalAddr
 PORTABLE_SKIP := $(PORTABLE_SKIP)|TestForwarder_(AskedAtTwoAddresses|AsksFromTheGivenAddress|IgnoresOtherSenders)
 endif
 PORTABLE_SOURCE = $(sort $(dir $(shell find . -path ./build -prune -o -name '*_portable.go' -print)))
 portable: ## the code for macOS, which the build tag portable selects on Linux
 	$(GO) build -tags portable -ldflags '$(LDFLAGS)' -o bin/portable/berth ./cmd/berth
 	BERTH_BIN='$(CURDIR)/bin/portable/berth' $(GOTEST) -tags portable -timeout 10m -p $(WAITERS) -parallel 8 \
-		-skip '$(PORTABLE_SKIP)' $(PORTABLE)
+		-short -skip '$(PORTABLE_SKIP)' $(PORTABLE)
 	$(GOTEST) -tags portable -run TestPortable_ ./daemon/options
 
 test-macos: build portable ## what a Mac can run; needs neither root nor Docker
@@ -125,7 +123,7 @@ engine-oldest: build ## containers' life cycle on Docker 20.10
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
 engine-newest: build ## unit, host-dns, e2e and docs on the Docker and Compose of Debian unstable
-	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) demos then demos-long then docs e2e unit host-dns
+	BERTH_TEST_ENGINE=unstable BERTH_REQUIRE_DOCKER=1 $(SUITES) docs-long then e2e unit host-dns
 
 browser: build ## the web UI in Chromium, with real agents and containers
 	@scripts/setup.sh chromium curl
@@ -133,14 +131,12 @@ browser: build ## the web UI in Chromium, with real agents and containers
 	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) -timeout 10m .
 
 DEMOS := TestStacks_|TestCompose_Up
-docs: DOCS_ARGS = -skip '$(DEMOS)'
+docs: DOCS_ARGS = -short -skip '$(DEMOS)'
 docs: ## every command of the manual, except the recipes
-LONG_DEMOS := TestStacks_/(two-datacenters|mysql-failover)
-demos: DOCS_ARGS = -run '$(DEMOS)' -skip '$(LONG_DEMOS)'
+demos: DOCS_ARGS = -short -run '$(DEMOS)'
 demos: ## the Compose demo, and the proxies' recipes under load
-demos-long: DOCS_ARGS = -run '$(LONG_DEMOS)'
-demos-long: ## the demos in which a datacenter or a database fails
-docs demos demos-long: build
+docs-long: ## docs and demos, with the demos in which a datacenter or a database fails
+docs demos docs-long: build
 	@scripts/setup.sh curl iproute2 iptables
 	@$(BERTH_FETCH) docs
 	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 $(DOCS_ARGS) ./test/docs
@@ -151,14 +147,14 @@ fault: build ## every promised failure on real processes, and schedule; BERTH_SE
 	@$(BERTH_FETCH) engine
 	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
-		$(GOTEST) -tags fault -timeout 30m -parallel $(WAITERS) $(FAULT_ARGS) ./test/fault
+		$(GOTEST) -tags fault -timeout 30m -parallel $$((3 * $(CPUS))) $(FAULT_ARGS) ./test/fault
 
-fault-long: FAULT_ARGS = -skip TestSchedule
-fault-long: fault ## fault without schedule
+fault-short: FAULT_ARGS = -short -skip TestSchedule
+fault-short: fault ## fault without schedule and the long tests
 
 schedule: build ## of fault, the fixed seeds that cover every kind of step
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
-	BERTH_REQUIRE_FAULT=1 $(GOTEST) -tags fault -timeout 15m -run 'TestPlan_|TestSchedule' ./test/fault
+	BERTH_REQUIRE_FAULT=1 $(GOTEST) -tags fault -timeout 15m -run TestSchedule ./test/fault
 
 churn: ## containers, checks, sessions and names come and go; heap, goroutines and files must stay level
 	GOGC=400 $(GOTEST) -tags churn -cpu 1 -timeout 30m -v -run TestChurn $(CHURN_ARGS) ./daemon
@@ -194,7 +190,7 @@ hosts: hosts-image ## the tutorials, requests by name, firewalls and the unit, o
 	$(GOTEST) -tags hosts -timeout 120m -parallel 3 -v ./test/hosts $(HOSTS_ARGS)
 
 JOURNEY := TestThreeHosts
-journey: HOSTS_ARGS = -run $(JOURNEY)
+journey: HOSTS_ARGS = -short -run $(JOURNEY)
 journey: hosts ## of hosts, the tutorials with an upgrade, crashes, a reboot and a restore
 
 journey-clients: HOSTS_ARGS = -run $(JOURNEY) -clients
@@ -203,19 +199,19 @@ journey-clients: hosts ## journey with clients instead of further servers
 resolver-test: HOSTS_ARGS = -run TestResolver_
 resolver-test: hosts ## of hosts, what a host and its containers resolve before and after `berth init`
 
-resolver-plain: HOSTS_ARGS = -run TestResolver_/plain
-resolver-plain: hosts ## of resolver-test, the host with a plain resolv.conf
-
 resolver-writers: HOSTS_ARGS = -run 'TestWriters_|TestOwnAddress_'
 resolver-writers: hosts ## of hosts, the resolver on Debian 13 beside its network managers, resolvconf and a stand-in for Tailscale
 
-hosts-long: HOSTS_ARGS = -skip $(JOURNEY)
-hosts-long: hosts ## hosts without journey
+hosts-short: HOSTS_ARGS = -short -skip $(JOURNEY)
+hosts-short: hosts ## hosts without journey and the long tests
 
 go-api: RELEASES_ARGS = -run TestGoAPI
 go-api: releases ## of releases, the exported Go names
 
-releases: ## the data, interfaces and upgrades of earlier releases, built from the git history; CI adds RELEASES_ARGS=-short
+releases-short: RELEASES_ARGS = -short -skip TestGoAPI
+releases-short: releases ## releases without go-api, and with fewer of the older ones
+
+releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	@$(GO) -C test/releases/tools mod download
 	$(GOTEST) -tags releases -timeout 15m $(RELEASES_ARGS) ./test/releases
 
@@ -226,9 +222,6 @@ RACE = $(filter-out ./internal/arch ./internal/testkit/dockertest ./internal/tes
 # The skipped tests run in `make unit`. In RACE_MOVES a server changes its address: raft 1.8.0 then writes a peer's ID that
 # it reads without its lock (updateLastAppended), and Go cannot suppress a single report. The others are slow and sequential.
 RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddress|^TestSchedule$$
-# These repeat, for a statistic or a table of cases, what shorter tests do under the race detector.
-RACE_REPEATS := WithinAMedianOf|TestLossAndPauses_|EachVanishedHostIsOne|^TestWakeups$$|^TestPromise_|^TestTwoHosts_
-RACE_REPEATS := $(RACE_REPEATS)|^TestSilentHost_|^TestFailedHost_|^TestOutage_A|^TestPast_ARe|^TestRemover_|^TestRemove_Several
 # These take longest under the race detector, and the daemon's simulations run the same agents and stores.
 RACE_LONG := ./cmd/berth ./store ./test/sim
 RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
@@ -244,18 +237,17 @@ race-tools:
 	@CGO_ENABLED=1 $(PRECOMPILE) -race $(RACE_QUICK) >/dev/null
 
 race: race-tools ## the components and the daemon under the race detector
-	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(filter-out $(RACE_DIRECT),$(RACE_QUICK))
-	$(RACETEST) -skip '$(RACE_SKIP)|$(RACE_REPEATS)' $(RACE_DIRECT)
+	$(RACETEST) $(RACE_SINGLE) -short -skip '$(RACE_SKIP)' $(filter-out $(RACE_DIRECT),$(RACE_QUICK))
+	$(RACETEST) -skip '$(RACE_SKIP)' $(RACE_DIRECT)
 
-race-long: race-tools ## what race leaves out: the CLI, whole stores, and repetitive simulations
-	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)' $(RACE_LONG)
-	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)' -run '$(RACE_REPEATS)' $(RACE_QUICK)
+race-long: race-tools ## race with the CLI, whole stores, and the long tests
+	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)' $(filter-out $(RACE_DIRECT),$(RACE))
 
 compat: build ## third-party Consul clients against the binary
 	test/compat/run.sh $(or $(JSON),-v)
 
-compat-locks: build ## of compat, the official Go client's locks, semaphores and sessions
-	cd test/compat && $(GOTEST) -timeout 8m -parallel $(WAITERS) -run 'Lock|Semaphore|Session' .
+compat-short: build ## of compat, the official Go client, without the long tests
+	cd test/compat && $(GOTEST) -timeout 8m -parallel $(WAITERS) -short .
 
 image-multistage: ## the Dockerfiles with the classic builder, and the target dist with BuildKit
 	@scripts/test/image-multistage.sh

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 // These tests send the requests of programs, in their order: programs that cannot be built here, and programs whose other tests say nothing
@@ -16,6 +18,7 @@ import (
 
 // What Traefik asks at each refresh of providers.consulCatalog, and at the start of providers.consul.
 func TestRights_Traefik(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	noError(t, a.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80, Tags: []string{"traefik.enable=true"}}))
@@ -58,6 +61,7 @@ func TestRights_Traefik(t *testing.T) {
 
 // What Fabio does: its own registration, routes from keys, and the instances whose checks pass. It waits for changes of all checks.
 func TestRights_Fabio(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	noError(t, a.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "web", Port: 80, Tags: []string{"urlprefix-/"}, Check: &api.AgentServiceCheck{CheckID: "web", TTL: "60s", Status: "passing"}}))
@@ -112,6 +116,7 @@ func TestRights_Fabio(t *testing.T) {
 
 // What HAProxy's Data Plane API asks every few seconds: the services whose names match an expression, and the instances of each.
 func TestRights_HAProxy(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	for _, name := range []string{"web-shop", "other"} {
@@ -140,6 +145,7 @@ func TestRights_HAProxy(t *testing.T) {
 
 // What Vault does with storage "consul": its address, entries, the lock of the active server, and its registration with a check.
 func TestRights_Vault(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	smallest(t, a, rightsOfVault, func(c *api.Client) error {
@@ -174,6 +180,7 @@ func TestRights_Vault(t *testing.T) {
 
 // What Terraform does with backend "consul" at `apply`: the workspaces, the lock with its description, the state read and written.
 func TestRights_TerraformState(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	smallest(t, a, rightsOfTerraformState, func(c *api.Client) error {
@@ -230,6 +237,7 @@ func locked(c *api.Client, o *api.LockOptions, run ...func() error) error {
 // Terraform creates objects, reads them back, and plans again: what it reads must be what it wrote, or each plan shows a change. Then
 // it updates them, and removes them.
 func TestRights_TerraformACL(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	smallest(t, a, rightsOfTerraformACL, func(c *api.Client) error { return applyACL(c.ACL()) })

@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgent_SelfAndMembers(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	self, err := a.Agent().Self()
@@ -45,6 +48,7 @@ func TestAgent_SelfAndMembers(t *testing.T) {
 }
 
 func TestAgent_Metrics(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	eventually(t, 25*time.Second, func() error {
@@ -62,6 +66,7 @@ func TestAgent_Metrics(t *testing.T) {
 }
 
 func TestAgent_ServiceWithChecks(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	noError(t, a.Agent().ServiceRegister(&api.AgentServiceRegistration{
@@ -129,6 +134,7 @@ func isStatus(err error, code int) bool {
 }
 
 func TestAgent_ChecksThatRun(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	web := "http://" + a.addr() + "/v1/status/leader"
@@ -160,6 +166,7 @@ func TestAgent_ChecksThatRun(t *testing.T) {
 }
 
 func TestAgent_TTLRunsOut(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	noError(t, a.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "brief", Port: 1,
@@ -173,6 +180,7 @@ func TestAgent_TTLRunsOut(t *testing.T) {
 }
 
 func TestAgent_Maintenance(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	noError(t, a.Agent().ServiceRegister(&api.AgentServiceRegistration{Name: "db", Port: 3306}))
@@ -202,6 +210,7 @@ func TestAgent_Maintenance(t *testing.T) {
 }
 
 func TestAgent_ServiceBlocksOnHash(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	reg := &api.AgentServiceRegistration{Name: "api", Port: 1000}
@@ -231,6 +240,7 @@ func TestAgent_ServiceBlocksOnHash(t *testing.T) {
 }
 
 func TestAgent_MonitorAndMetricsStream(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	stop := make(chan struct{})

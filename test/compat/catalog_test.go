@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/serf/coordinate"
+
+	"berth/internal/testkit/testutil"
 )
 
 // registerExternal puts a node with one service and one check into the catalog.
@@ -25,6 +27,7 @@ func registerExternal(t *testing.T, a *agent, node, address, service, status str
 }
 
 func TestCatalog(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	registerExternal(t, a, "ext1", "10.0.0.1", "redis", "passing", "primary")
@@ -74,6 +77,7 @@ func TestCatalog(t *testing.T) {
 }
 
 func TestHealth(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	registerExternal(t, a, "ext1", "10.0.0.1", "redis", "passing", "primary", "v7")
@@ -122,6 +126,7 @@ func TestHealth(t *testing.T) {
 }
 
 func TestHealth_Blocks(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	registerExternal(t, a, "ext1", "10.0.0.1", "redis", "passing")
@@ -163,6 +168,7 @@ func TestHealth_Blocks(t *testing.T) {
 }
 
 func TestCoordinates_Near(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	// The agent sends its own position only after some seconds.

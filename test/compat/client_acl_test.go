@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 // wantStatus checks that the client reports a response with this status.
@@ -18,6 +20,7 @@ func wantStatus(t *testing.T, err error, code int) {
 }
 
 func TestACL_BootstrapWorksOnce(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t, "-config", "acl: {enabled: true, default_policy: allow}")
 	token, _, err := a.ACL().Bootstrap()
@@ -32,6 +35,7 @@ func TestACL_BootstrapWorksOnce(t *testing.T) {
 }
 
 func TestACL_PolicyByNameAndInLists(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	acl := guarded(t).ACL()
 	policy, _, err := acl.PolicyCreate(&api.ACLPolicy{Name: "audit", Rules: `operator = "read"`}, nil)
@@ -56,6 +60,7 @@ func TestACL_PolicyByNameAndInLists(t *testing.T) {
 }
 
 func TestACL_CloneOutlivesItsOriginal(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	acl := a.ACL()
@@ -81,6 +86,7 @@ func TestACL_CloneOutlivesItsOriginal(t *testing.T) {
 }
 
 func TestACL_AgentTokens(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	anonymous := a.clientAs(t, "")

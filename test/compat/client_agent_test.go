@@ -13,9 +13,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestAgent_RegistrationKeepsOptionalFields(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	local := dev(t).Agent()
 	noError(t, local.ServiceRegister(&api.AgentServiceRegistration{Name: "php", SocketPath: "/run/php.sock"}))
@@ -27,6 +30,7 @@ func TestAgent_RegistrationKeepsOptionalFields(t *testing.T) {
 }
 
 func TestAgent_ChecksAreNumberedFilteredAndReplaced(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	local := dev(t).Agent()
 	ids := func(filter string) []string {
@@ -53,6 +57,7 @@ func TestAgent_ChecksAreNumberedFilteredAndReplaced(t *testing.T) {
 }
 
 func TestAgent_ScriptAndDockerChecks(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	local := dev(t, "-enable-script-checks").Agent()
 	for kind, container := range map[string]string{"script": "", "docker": "worker"} {
@@ -65,6 +70,7 @@ func TestAgent_ScriptAndDockerChecks(t *testing.T) {
 }
 
 func TestAgent_JoinAndListWANMembers(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a, far := dev(t), startAgent(t, "n2", "127.0.0.1", "-dev", "-datacenter", "dc2")
 	inFar := &api.QueryOptions{Datacenter: "dc2"}
@@ -91,6 +97,7 @@ func TestAgent_JoinAndListWANMembers(t *testing.T) {
 }
 
 func TestAgent_MonitorAsJSON(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	local := dev(t).Agent()
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
@@ -107,6 +114,7 @@ func TestAgent_MonitorAsJSON(t *testing.T) {
 }
 
 func TestAgent_OverUnixSocket(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	socket := "unix://" + filepath.Join(t.TempDir(), "api")
 	dev(t, "-config", fmt.Sprintf("addresses: {http: %q}", "127.0.0.1 "+socket))
@@ -118,6 +126,7 @@ func TestAgent_OverUnixSocket(t *testing.T) {
 }
 
 func TestAgent_Profiles(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	debug := dev(t, "-config", "enable_debug: true").Debug()
 	const gzipMagic = "\x1f\x8b"
@@ -137,6 +146,7 @@ func TestAgent_Profiles(t *testing.T) {
 }
 
 func TestOperator_SetAutopilotAndRemoveUnknownPeer(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	operator := server(t).Operator()
 	config, err := operator.AutopilotGetConfiguration(nil)

@@ -5,6 +5,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
+
+	"berth/internal/testkit/testutil"
 )
 
 // threeRacks runs a server with the service cache in racks 1 and 2, and the service mail in rack 3.
@@ -47,6 +49,7 @@ func nodesIn(list any) (names []string) {
 }
 
 func TestFilters_OnEveryList(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := threeRacks(t)
 	catalog, health, ext2 := a.Catalog(), a.Health(), []string{"ext2"}
@@ -72,6 +75,7 @@ func TestFilters_OnEveryList(t *testing.T) {
 }
 
 func TestFilters_InWatchPlans(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := threeRacks(t)
 	for _, x := range []struct {

@@ -5,9 +5,12 @@ import (
 	"testing"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestPreparedQuery_TemplateDropsEmptyTags(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	queries := threeRacks(t).PreparedQuery()
 	_, _, err := queries.Create(&api.PreparedQueryDefinition{
@@ -21,6 +24,7 @@ func TestPreparedQuery_TemplateDropsEmptyTags(t *testing.T) {
 }
 
 func TestSnapshot_HonoursTokenAndDatacenter(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := guarded(t)
 	_, _, err := a.Snapshot().Save(&api.QueryOptions{Token: a.token(t, `operator = "read"`)})

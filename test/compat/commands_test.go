@@ -16,6 +16,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
+
+	"berth/internal/testkit/testutil"
 )
 
 // cli is a command of berth that talks to a.
@@ -68,6 +70,7 @@ func (r *planResults) match(n int, input string) error {
 
 // `berth watch` and configured watches give their handlers what the official plans give theirs.
 func TestWatch_SameAsOfficialPlans(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	put := func(t *testing.T, a *agent, v string) {
 		_, err := a.KV().Put(&api.KVPair{Key: "w/k", Value: []byte(v)}, nil)

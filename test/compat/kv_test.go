@@ -5,9 +5,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestKV(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	kv := a.KV()
@@ -53,6 +56,7 @@ func TestKV(t *testing.T) {
 }
 
 func TestKV_Blocks(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	put := func(key string) {
@@ -87,6 +91,7 @@ func TestKV_Blocks(t *testing.T) {
 }
 
 func TestTxn(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	node := &api.Node{Node: "txn-node", Address: "10.1.1.1"}
@@ -127,6 +132,7 @@ func TestTxn(t *testing.T) {
 // A reader that starts to wait just after the key was deleted is answered, too: so the holder of a lock
 // learns of the deletion.
 func TestKV_DeletionWakesReaders(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	for i := range 100 {

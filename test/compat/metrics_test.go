@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"berth/internal/testkit/testutil"
 )
 
 // awaitMetrics scrapes as Prometheus does, until the response has lines with all these beginnings.
@@ -33,6 +35,7 @@ func (a *agent) awaitMetrics(t *testing.T, lines ...string) (text string) {
 }
 
 func TestMetrics_OutliveRetention(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t, "-config", `telemetry: {prometheus_retention_time: 1s, metrics_prefix: x,
   prefix_filter: [-x.txn]}`)
@@ -49,6 +52,7 @@ func TestMetrics_OutliveRetention(t *testing.T) {
 }
 
 func TestMetrics_AutopilotOnEveryServer(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	const fast = `{autopilot: {server_stabilization_time: 1ms, cleanup_dead_servers: false},
   gossip_lan: {probe_interval: 200ms, probe_timeout: 100ms}}`

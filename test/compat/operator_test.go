@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestStatusAndRaft(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	leader, err := a.Status().Leader()
@@ -29,6 +32,7 @@ func TestStatusAndRaft(t *testing.T) {
 }
 
 func TestRaft_ThreeServers(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	first := startAgent(t, "n1", "127.0.0.1", "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir())
 	join := fmt.Sprintf("127.0.0.1:%d", first.serfLAN)
@@ -95,6 +99,7 @@ func TestRaft_ThreeServers(t *testing.T) {
 }
 
 func TestAutopilotAndUsage(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	conf, err := a.Operator().AutopilotGetConfiguration(nil)
@@ -128,6 +133,7 @@ func TestAutopilotAndUsage(t *testing.T) {
 }
 
 func TestKeyring(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	const key, other = "pUqJrVyVRj5jsiYEkM/tFQ==", "HvY8ubRZMgafUOWvrOadwA=="
 	a := server(t, "-encrypt", key)
@@ -149,6 +155,7 @@ func TestKeyring(t *testing.T) {
 }
 
 func TestSnapshot(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	registerExternal(t, a, "ext1", "10.0.0.1", "redis", "passing", "primary")
@@ -195,6 +202,7 @@ func TestSnapshot(t *testing.T) {
 }
 
 func TestEvents(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	woken := make(chan error, 1)

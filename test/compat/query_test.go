@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"berth/internal/testkit/testutil"
 )
 
 func TestPreparedQuery(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := server(t)
 	registerExternal(t, a, "ext1", "10.0.0.1", "geo-db", "passing", "primary")
@@ -66,6 +69,7 @@ func nodesOf(entries []api.ServiceEntry) (out []string) {
 // Two datacenters: requests for the other one, and a query that goes there when there is
 // nothing here.
 func TestFederation_FailoverOfQueries(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	one := server(t)
 	two := startAgent(t, "n2", "127.0.0.2", "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir(), "-datacenter", "dc2",

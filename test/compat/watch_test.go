@@ -7,10 +7,13 @@ import (
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
+
+	"berth/internal/testkit/testutil"
 )
 
 // The plans of `consul watch` and of many programs.
 func TestWatchPlans(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := dev(t)
 	plans := map[string]struct {

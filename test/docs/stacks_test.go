@@ -18,6 +18,7 @@ import (
 // ports and networks of their own, so that stacks may run at the same time.
 type stack struct {
 	name   string
+	long   bool     // is left out under -short
 	page   string   // read first; "" is none
 	image  string   // of scripts/test/standin.sh, for the page
 	script []string // of scripts/demo; nil is none
@@ -27,22 +28,22 @@ type stack struct {
 const mysqlPage = "compose/mysql-failover/README.md"
 
 var stacks = []stack{
-	{"two-datacenters", "", "", []string{"demo-dc.sh"}, []string{
+	{"two-datacenters", true, "", "", []string{"demo-dc.sh"}, []string{
 		`cold start, from docker compose up: \d+ ms`, `web\.service\.dc2\.consul\.\s+\d+\s+A`, `a write is accepted again: after \d+ ms`,
 		`answered by dc2: after`, `answered by dc1: after`, `votes again`, `Done`,
 	}},
-	{"haproxy", "compose/README.md#haproxy", "haproxy", []string{"demo-proxy.sh", "haproxy", "nginx", "caddy"}, []string{
+	{"haproxy", false, "compose/README.md#haproxy", "haproxy", []string{"demo-proxy.sh", "haproxy", "nginx", "caddy"}, []string{
 		`127.0.0.1:21182/: sent \d{3,}, failed 0\n`, `127.0.0.1:21382/: sent \d{3,}, failed 0\n`,
 		`10 instances answer`, `only 2 instances answer`, `only the 2 new instances answer`,
 		`requests sent \d{4,}, failed 0,`, `Done`,
 	}},
-	{"nginx", "compose/README.md#nginx", "nginx", nil, nil}, // under load in the demonstration of HAProxy
-	{"caddy", "compose/README.md#caddy", "caddy", nil, nil}, // as well
-	{"mysql-failover", mysqlPage, "mariadb", []string{"demo-mysql.sh"}, []string{
+	{"nginx", false, "compose/README.md#nginx", "nginx", nil, nil}, // under load in the demonstration of HAProxy
+	{"caddy", false, "compose/README.md#caddy", "caddy", nil, nil}, // as well
+	{"mysql-failover", true, mysqlPage, "mariadb", []string{"demo-mysql.sh"}, []string{
 		`-MariaDB`, `mysql-2 has all three orders`,
 		`seconds from kill to the name pointing at the replica: \d`, `one address or none, never the old one after the switch`, `Done`,
 	}},
-	{"traefik", "compose/README.md#traefik", "traefik", []string{"demo-proxy.sh", "traefik"}, []string{
+	{"traefik", false, "compose/README.md#traefik", "traefik", []string{"demo-proxy.sh", "traefik"}, []string{
 		`10 instances answer`, `only 2 instances answer`, `requests sent \d{4,}, failed 0,`, `Done`,
 	}},
 }
@@ -61,6 +62,9 @@ func TestStacks_RunAndSayWhatTheyShould(t *testing.T) {
 	})
 	for _, s := range stacks {
 		t.Run(s.name, func(t *testing.T) {
+			if s.long {
+				testutil.Long(t)
+			}
 			t.Parallel()
 			if s.name == "traefik" && os.Getenv("BERTH_TEST_TRAEFIK") == "" {
 				t.Skip("Debian has no Traefik: name its binary in BERTH_TEST_TRAEFIK")

@@ -17,6 +17,7 @@ import (
 // Access control is switched on at the server alone, and no agent has a token. Containers come and go as before, and only clients are
 // refused; known tokens work on when the server has gone.
 func TestACL_ContainersNeedNoToken(t *testing.T) {
+	testutil.Long(t)
 	const key, secret, recovery = "MDEyMzQ1Njc4OTAxMjM0NQ==", "a0000000-0000-4000-8000-000000000001", "a0000000-0000-4000-8000-0000000000ee"
 	e := dockertest.Shared(t)
 	server := startAgent(t, "", "-server", "-bootstrap-expect", "1", "-encrypt", key, "-data-dir", t.TempDir(), "-node", "server",

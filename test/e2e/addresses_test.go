@@ -11,6 +11,7 @@ import (
 )
 
 func TestAddress_SurvivesANewInterface(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	for _, writer := range append([]string{"current"}, testrelease.All...) {
 		t.Run(writer, func(t *testing.T) {
@@ -31,6 +32,7 @@ func TestAddress_SurvivesANewInterface(t *testing.T) {
 }
 
 func TestAddress_NewLeaseUnderARunningAgent(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMachine(t, "10.77.0.1/24")
 	m.env = append(m.env, "GOMAXPROCS=")
@@ -47,6 +49,7 @@ func TestAddress_NewLeaseUnderARunningAgent(t *testing.T) {
 }
 
 func TestAddress_IPv6OnlyHosts(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m, other := newMachine(t, "fe80::1/64"), newMachine(t, "fe80::2/64")
 	m.link("docker0", "172.17.0.1/16")
@@ -63,6 +66,7 @@ func TestAddress_IPv6OnlyHosts(t *testing.T) {
 }
 
 func TestAddress_ClientWildcards(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	for _, client := range []string{"0.0.0.0", "::", "0.0.0.0 ::"} {
 		t.Run(client, func(t *testing.T) {

@@ -26,6 +26,7 @@ ExecStart=/bin/true
 
 // systemd breaks an ordering cycle by dropping one of the start jobs.
 func TestBoot_UnitHasNoCycleWithDocker(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
 		t.Skip("systemd-analyze is missing: install systemd")
@@ -54,6 +55,7 @@ func TestBoot_UnitHasNoCycleWithDocker(t *testing.T) {
 
 // At boot the agent starts first: there is no socket, no docker0 and no other bridge.
 func TestBoot_AgentPicksUpEngineAndBridges(t *testing.T) {
+	testutil.Long(t)
 	dockertest.Require(t)
 	t.Parallel()
 	host := dockertest.Netns(t)

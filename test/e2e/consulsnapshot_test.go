@@ -37,6 +37,7 @@ func lacks(got, want any) bool {
 }
 
 func TestConsulSnapshot_ReadsAsInConsul(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	const management = "11111111-2222-3333-4444-555555555555"
 	dir := consulDataDir(t, "wal")

@@ -47,6 +47,7 @@ func foreignFiles(t *testing.T, dir string) map[string]string {
 }
 
 func TestConsulDataDir_IsNotChanged(t *testing.T) {
+	testutil.Long(t)
 	const management = "c0000000-0000-4000-8000-000000000001"
 	const config = `encrypt = "MDEyMzQ1Njc4OWFiY2RlZg=="
 		leave_on_terminate = false

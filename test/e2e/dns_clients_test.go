@@ -36,6 +36,7 @@ var lookups = []struct {
 
 // TestDNS_Glibc looks names up through getaddrinfo of this machine's glibc.
 func TestDNS_Glibc(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	for _, l := range lookups {
 		got, took := s.asClient(l.resolv, "getent", "ahosts", l.name)
@@ -54,6 +55,7 @@ func TestDNS_Glibc(t *testing.T) {
 
 // TestDNS_Musl looks names up through musl 1.2.3, as Alpine did before 3.18: it has no TCP.
 func TestDNS_Musl(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	libs, err := filepath.Glob(filepath.Join(s.root, "usr/lib/*-linux-musl"))
 	testutil.NoError(t, err)
@@ -82,6 +84,7 @@ func TestDNS_Musl(t *testing.T) {
 // TestDNS_EDNSCompliance is the list of ISC's EDNS compliance tester, by dig, with kdig as a
 // second pair of eyes.
 func TestDNS_EDNSCompliance(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	tool := func(name string, args ...string) string {
 		t.Helper()

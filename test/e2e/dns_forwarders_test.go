@@ -82,6 +82,7 @@ remote-control:
 }
 
 func TestDNS_BehindUnbound(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	for name, zone := range map[string]string{
 		"forward all":  fmt.Sprintf("forward-zone:\n  name: \".\"\n  forward-addr: %s\n", s.addr),
@@ -97,6 +98,7 @@ func TestDNS_BehindUnbound(t *testing.T) {
 // TestDNS_BehindBIND has BIND forward the whole domain, and service.consul alone: there it takes
 // only negative answers whose SOA is not above that zone.
 func TestDNS_BehindBIND(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	for _, zone := range []string{"consul", "service.consul"} {
 		port := testutil.FreePort(t)
@@ -117,6 +119,7 @@ zone "localhost" { type primary; file "%[1]s/localhost.zone"; };
 
 // TestDNS_BehindDnsmasq is the usual set-up of a Consul host before it moves to this agent.
 func TestDNS_BehindDnsmasq(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	s.throughForwarder(s.dnsmasq("-S", fmt.Sprintf("/consul/%s#53", s.addr), "--host-record=localhost,127.0.0.1"))
 }
@@ -124,6 +127,7 @@ func TestDNS_BehindDnsmasq(t *testing.T) {
 // TestDNS_DnsmasqUpstream has the agent forward to dnsmasq: positive and negative answers are
 // taken over and kept, its NODATA without SOA as well as its NXDOMAIN.
 func TestDNS_DnsmasqUpstream(t *testing.T) {
+	testutil.Long(t)
 	s := startDNSSite(t)
 	for range 2 {
 		for _, c := range []struct {

@@ -23,6 +23,7 @@ func (m *machine) staysOff53(n int) {
 }
 
 func TestPort53_StaysWithDnsmasq(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	for name, flags := range map[string][]string{"wildcard": nil, "each interface": {"-z"}} {
 		t.Run(name, func(t *testing.T) {
@@ -53,6 +54,7 @@ func TestPort53_StaysWithDnsmasq(t *testing.T) {
 }
 
 func TestPort53_Handover(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMachine(t, "10.77.0.1/24")
 	dnsmasq := m.dnsmasq("127.0.0.1:53")
@@ -78,6 +80,7 @@ func TestPort53_Handover(t *testing.T) {
 }
 
 func TestPort53_SelfListsWhereItListens(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMachine(t, "10.77.0.1/24")
 	m.startServer()
@@ -88,6 +91,7 @@ func TestPort53_SelfListsWhereItListens(t *testing.T) {
 }
 
 func TestPort53_WithoutPermission(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMachine(t, "10.77.0.1/24")
 	drop := []string{"setpriv", "--bounding-set=-net_bind_service", "--inh-caps=-net_bind_service"}
@@ -98,6 +102,7 @@ func TestPort53_WithoutPermission(t *testing.T) {
 }
 
 func TestDNS_BesideAnEngine(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMachine(t, "10.77.0.1/24")
 	e := dockertest.StartIn(t, m.netns)

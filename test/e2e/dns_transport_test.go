@@ -128,6 +128,7 @@ func stubResult(port int, zone, query string, limit time.Duration) string {
 // Each case has a zone and upstreams of its own, as forwarders remember what a server cannot do.
 // With -v the test prints the results of all three forwarders.
 func TestDNS_TransportBesideDnsmasqAndUnbound(t *testing.T) {
+	testutil.Long(t)
 	const found, both = "NOERROR 1/0", "dnsmasq unbound"
 	cases := []struct {
 		faults  string // of the upstreams, in order
@@ -208,6 +209,7 @@ func TestDNS_TransportBesideDnsmasqAndUnbound(t *testing.T) {
 
 // "#" also starts a comment in each format of configuration files.
 func TestDNS_UpstreamWithHashPort(t *testing.T) {
+	testutil.Long(t)
 	s := newDNSSite(t)
 	server := fmt.Sprint("::1#", s.dnsmasq("-a", "::1", "--host-record=www.corp.example,192.0.2.1"))
 	file := func(name, format string) []string {

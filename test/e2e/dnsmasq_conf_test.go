@@ -143,6 +143,7 @@ var dnsmasqIncludes = map[string]string{
 }
 
 func TestDnsmasqConf_SameResponsesAsDnsmasq(t *testing.T) {
+	testutil.Long(t)
 	root := newDNSSite(t)
 	for _, c := range dnsmasqCases {
 		t.Run(c.name, func(t *testing.T) {
@@ -229,6 +230,7 @@ func responseText(t *testing.T, port int, query string) string {
 }
 
 func TestDnsmasqConf_KnowsEveryOption(t *testing.T) {
+	testutil.Long(t)
 	s := newDNSSite(t)
 	cmd := exec.Command(filepath.Join(s.root, "usr/sbin/dnsmasq"), "--help")
 	cmd.Env = s.env
@@ -252,6 +254,7 @@ func TestDnsmasqConf_KnowsEveryOption(t *testing.T) {
 }
 
 func TestDnsmasqConf_ListensAndReloads(t *testing.T) {
+	testutil.Long(t)
 	dir, port := t.TempDir(), testutil.FreePort(t)
 	conf, hosts := filepath.Join(dir, "main.conf"), filepath.Join(dir, "hosts")
 	a := newAgent(t, "", "agent", "-dev", "-dnsmasq-conf", conf)

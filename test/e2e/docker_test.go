@@ -99,6 +99,7 @@ func catalogIsDocker(a *agent, e *dockertest.Engine) error {
 // 50 containers come and go in random order, the engine restarts in between and is killed once:
 // afterwards the catalog is what docker ps says.
 func TestChurn_CatalogEqualsDockerPs(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := dockertest.Start(t)
 	a := startAgent(t, e.Host(), "-dev")
@@ -154,6 +155,7 @@ func TestChurn_CatalogEqualsDockerPs(t *testing.T) {
 
 // Without an engine everything else runs; when one appears its containers are registered.
 func TestNoDocker_AgentRunsAndWaits(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := dockertest.Start(t)
 	id := e.Docker("run", "-d", "--restart", "always", "-l", "SERVICE_NAME=late", "-p", "8080", dockertest.Image)

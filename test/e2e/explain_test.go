@@ -69,6 +69,7 @@ func lastURL(t *testing.T, out, label string) string {
 
 // What `berth explain` says on another host is what requests from there meet.
 func TestExplain_RequestsMeetWhatItSays(t *testing.T) {
+	testutil.Long(t)
 	host := newLabelHost(t)
 	h := labelEngine{host, dockertest.StartIn(t, host.netns, "--iptables=true")}
 	h.startAgent(t, h.engine.Host(), "10.77.0.1", testutil.NoResolver)

@@ -18,6 +18,7 @@ import (
 // The controller that leads is killed with -9: the name stays, the other one takes over and still
 // fails over. A switch to what does not exist changes nothing.
 func TestFailover_AnotherControllerTakesOver(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	for name, pkg := range map[string]string{"failover": "berth/compose/mysql-failover/failover", "mysqlstub": "berth/test/mysqlstub"} {

@@ -16,6 +16,7 @@ import (
 
 // A name of SERVICE_HOSTS stays with its service, as another host sees it.
 func TestHostClaims_OwnerSurvivesRestartAndRedeploy(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	server, client := twoNodes(t, e, false)
 	await := func(f func() error) {

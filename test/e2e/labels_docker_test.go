@@ -49,6 +49,7 @@ func (h labelEngine) needs(t *testing.T, major int) {
 }
 
 func TestLabels_Docker(t *testing.T) {
+	testutil.Long(t)
 	host := newLabelHost(t)
 	h := labelEngine{host, dockertest.StartIn(t, host.netns, "--iptables=true")}
 	agent := h.startAgent(t, h.engine.Host(), "10.77.0.1")
@@ -247,6 +248,7 @@ func (h labelEngine) ipv6(t *testing.T) {
 }
 
 func TestLabels_ExecCheckAcrossEngineVersions(t *testing.T) {
+	testutil.Long(t)
 	t.Setenv("DOCKER_MIN_API_VERSION", "1.44") // as Docker 29 has it; 20.10 ignores the variable
 	host := newLabelHost(t)
 	h := labelEngine{host, dockertest.Oldest.StartIn(t, host.netns)}

@@ -15,6 +15,7 @@ import (
 
 // A one-off that was left out stays out when the container that it was compared with is gone.
 func TestLabels_OneOffStaysOut(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, e.Host(), "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir())
 	file := filepath.Join(t.TempDir(), "compose.yml")

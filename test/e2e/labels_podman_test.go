@@ -73,6 +73,7 @@ func (p *podman) do(t *testing.T, args string) {
 }
 
 func TestLabels_Podman(t *testing.T) {
+	testutil.Long(t)
 	h := newLabelHost(t)
 	p := startPodman(t, h)
 	h.startAgent(t, p.host, "10.77.0.1")

@@ -168,6 +168,7 @@ func TestLimits_AtAndAbove(t *testing.T) {
 }
 
 func TestLimits_SmallInputsThatExpand(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := startCapped(t)
 	for i := range 10 {
@@ -243,6 +244,7 @@ func TestLimits_SmallInputsThatExpand(t *testing.T) {
 
 // With more blocking queries than the agent has file descriptors, checks run and the API answers.
 func TestLimits_BlockingQueriesStarveNothing(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.NoError(t, err)
@@ -300,6 +302,7 @@ func (a *agent) overloaded(reason string) error {
 
 // With more hanging checks than there are descriptors for checks, a service that dies leaves DNS.
 func TestLimits_HangingChecksHideNoFailure(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	web := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer web.Close()

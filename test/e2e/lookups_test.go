@@ -34,6 +34,7 @@ func awaitOutput(t *testing.T, run func() string, patterns ...string) (out strin
 }
 
 func TestLookups_NameTheContainers(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	host := dockertest.Netns(t)
 	e := dockertest.StartIn(t, host, "--iptables=true", "--ip-masq=true")
@@ -88,6 +89,7 @@ func TestLookups_NameTheContainers(t *testing.T) {
 }
 
 func TestLookups_NameTheHostsThatAreMissing(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	server := startAgent(t, "", "-server", "-bootstrap-expect=1", "-data-dir", t.TempDir())
 	join := func(binary string, args ...string) *agent {

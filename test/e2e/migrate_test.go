@@ -158,6 +158,7 @@ func (m *move) startMirror() *process {
 }
 
 func TestMigrate_ThreeHostsMoveAndReturnWithoutAFailedLookup(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMove(t)
 	m.startOld(m.old, "-bootstrap")

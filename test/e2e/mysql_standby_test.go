@@ -18,6 +18,7 @@ import (
 // Of two hosts, the one with the primary and the only server dies. A read-only replica takes the name and gives it back.
 // compose/mysql-failover/README.md has the case in which only the database dies.
 func TestMariaDB_BackupOutlivesThePrimarysHost(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	d := newDatabases(t)
 	primary, replica := databaseAddrs["mysql-1"], databaseAddrs["mysql-2"]

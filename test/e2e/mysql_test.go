@@ -148,6 +148,7 @@ func (l *dnsLog) seen() ([]string, int) {
 // A MariaDB primary is killed: the name moves to its promoted replica, with all data. The name moves
 // back on command only. The controller and its hooks are those of compose/mysql-failover.
 func TestMariaDB_FailoverByName(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	d := newDatabases(t)
 	d.start("mysql-1")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 // siteBehindNAT returns a server, a client and their router, whose outer address is to be wan. All sites use the same LAN
@@ -30,6 +31,7 @@ func siteBehindNAT(t *testing.T, wan string) (server, client, router *machine) {
 }
 
 func TestNAT_ARequestCrossesTwoDatacenters(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	east, caller, eastRouter := siteBehindNAT(t, "198.51.100.1")
 	west, docker, westRouter := siteBehindNAT(t, "198.51.100.2")

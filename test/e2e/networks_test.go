@@ -18,6 +18,7 @@ import (
 // Containers on two networks that Docker keeps apart, and this host, ask for services with instances on both. Each client gets
 // only addresses that work: with registered container addresses, and with a published port that Docker has chosen.
 func TestNetworks_EachClientReachesWhatItGets(t *testing.T) {
+	testutil.Long(t)
 	host := dockertest.Netns(t)
 	e := dockertest.StartIn(t, host, "--iptables=true", "--ip-masq=true")
 	run := func(network string, args ...string) string {

@@ -124,6 +124,7 @@ func (h labelEngine) says(t *testing.T, args, text string) {
 }
 
 func TestReach_Docker(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	host := newLabelHost(t)
 	h := labelEngine{host, dockertest.StartIn(t, host.netns, "--iptables=true")}

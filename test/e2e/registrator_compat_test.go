@@ -70,6 +70,7 @@ func (a *agent) lists(want ...string) {
 // The examples of registrator's documentation, with its results: only the host ports differ, which
 // have to be free here.
 func TestRegistrator_DocumentedExamples(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	for _, image := range []string{"dockerfile/redis", "progrium/nginx", "progrium/consul"} {
 		e.Docker("tag", dockertest.Image, image)
@@ -105,6 +106,7 @@ func TestRegistrator_DocumentedExamples(t *testing.T) {
 
 // Options with one dash and two.
 func TestRegistrator_Options(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startRegistrator(t, e, "-ip", "203.0.113.7", "--explicit", "-tags=blue,{{.Config.Image}}",
 		"-resync", "60", "-ttl", "30", "-ttl-refresh", "10", "-cleanup", "-deregister", "on-success", "-retry-attempts", "10", "-retry-interval", "500")
@@ -124,6 +126,7 @@ func TestRegistrator_Options(t *testing.T) {
 
 // Internal mode, and the address from a label.
 func TestRegistrator_InternalAndLabel(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startRegistrator(t, e, "-internal", "-useIpFromLabel", "my.ip")
 	id := e.Docker("run", "-d", "--name", "in", "--expose", "8080", "-l", "SERVICE_NAME=in", dockertest.Image)

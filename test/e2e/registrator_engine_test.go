@@ -244,6 +244,7 @@ func TestEngine_DrainOnStop(t *testing.T) {
 // Many containers at once, started and removed: the catalog is docker ps each time. BERTH_STORM is
 // how many; the machine decides what it can bear.
 func TestEngine_Storm(t *testing.T) {
+	testutil.Long(t)
 	n := 60
 	if s, err := strconv.Atoi(os.Getenv("BERTH_STORM")); err == nil {
 		n = s

@@ -61,6 +61,7 @@ func (a *agent) unnamed(name string) func() error {
 
 // A host loses power: its instances leave DNS on the other hosts, and return with the host.
 func TestHostPowerOff_InstancesLeaveAndReturn(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a, b := twoNodes(t, e, false)
 	e.Docker("run", "-d", "-l", "SERVICE_NAME=far", "-p", "8080", dockertest.Image)
@@ -76,6 +77,7 @@ func TestHostPowerOff_InstancesLeaveAndReturn(t *testing.T) {
 // Without a leader nothing can be written. DNS keeps the names of other hosts and follows the containers of this
 // one. When there is a leader again, the catalog becomes what Docker says, and no name is missing meanwhile.
 func TestNoLeader_NamesGoOn(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a, b := twoNodes(t, e, true)
 	gone := e.Docker("run", "-d", "-l", "SERVICE_NAME=before", "-p", "8080", dockertest.Image)
@@ -116,6 +118,7 @@ func TestNoLeader_NamesGoOn(t *testing.T) {
 
 // The catalog refuses one instance: the others are registered, and explain says why.
 func TestWriteRefused_OtherInstancesAreRegistered(t *testing.T) {
+	testutil.Long(t)
 	eng, a := scripted(t, "-dev")
 	run := func(name, hostPort, checkName string) string {
 		return eng.Run(enginetest.Container{Name: name, Labels: map[string]string{"SERVICE_NAME": name, "SERVICE_CHECK_TTL": "1h",
@@ -146,6 +149,7 @@ func TestWriteRefused_OtherInstancesAreRegistered(t *testing.T) {
 
 // A container cannot take an ID that the API has registered on this host.
 func TestIDTakenByAPI_IsRefusedToContainers(t *testing.T) {
+	testutil.Long(t)
 	eng, a := scripted(t, "-dev")
 	_, err := a.put("/v1/agent/service/register", `{"Name":"mine","ID":"mine-1","Address":"127.0.0.7","Port":1}`)
 	testutil.NoError(t, err)
@@ -192,6 +196,7 @@ func (a *agent) checksOf(service string) []berth.Check {
 
 // Check targets that hang, send without end or redirect for ever cost their own check only.
 func TestBadCheckTargets_CostTheirOwnCheckOnly(t *testing.T) {
+	testutil.Long(t)
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "secret of another host") }))
 	defer elsewhere.Close()
 	mux := http.NewServeMux()
@@ -237,6 +242,7 @@ func TestBadCheckTargets_CostTheirOwnCheckOnly(t *testing.T) {
 // Exec checks: one that succeeds, one whose command does not exist, one that never ends and of
 // which no second one is started.
 func TestExecChecks_OneAtATime(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, e.Host(), "-dev", "-config", "registrator: {docker: "+e.Host()+"}")
 	run := func(name, command string) string {
@@ -276,6 +282,7 @@ func TestExecChecks_OneAtATime(t *testing.T) {
 
 // When another program has the configured DNS port, the agent ends with status 4 and names the program.
 func TestDNSPortBusy_EndsTheStart(t *testing.T) {
+	testutil.Long(t)
 	var port int // held for both protocols: else another test's connection may have it
 	for held := false; !held; {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -316,6 +323,7 @@ func netns(t *testing.T) (run func(name string, args ...string) (string, error),
 // docker0 appears after the start of the agent: DNS answers there as well. An optional address that another
 // program has is bound when the operator hands it over.
 func TestDocker0ComesLater_DNSAnswersThere(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	run, ns := netns(t)
 	holder, dir := heldIn(t, ns, "127.0.0.1:53"), t.TempDir()
@@ -380,6 +388,7 @@ func heldIn(t *testing.T, ns, addr string) io.Closer {
 // An agent is paused until the others take it for failed. After it wakes, both nodes soon have what changed
 // meanwhile.
 func TestPausedAgent_IsRightWhenItWakes(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := dockertest.Start(t)
 	a, b := twoNodes(t, e, false)

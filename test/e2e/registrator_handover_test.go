@@ -55,6 +55,7 @@ func (a *agent) awaitShopAt(port string) {
 }
 
 func TestStartFirst_NoLookupFails(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	checked := checkedImage(t, e, "300ms")
 	const byLabel = "-l SERVICE_CHECK_HTTP=/health "
@@ -93,6 +94,7 @@ func TestStartFirst_NoLookupFails(t *testing.T) {
 }
 
 func TestStartFirst_AgentRestarts(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	eng, a := scripted(t, "-server", "-bootstrap", "-data-dir", t.TempDir())
 	run := func(name string, ready *atomic.Bool) (port string) {

@@ -56,7 +56,10 @@ func hostile() map[string]enginetest.Container {
 
 // With all of them running, an ordinary container is registered at once, the daemon lives, and
 // nothing of others was taken.
-func TestHostile_Containers(t *testing.T) { testutil.Offline(t, hostileContainers) }
+func TestHostile_Containers(t *testing.T) {
+	testutil.Long(t)
+	testutil.Offline(t, hostileContainers)
+}
 
 func hostileContainers(t *testing.T) {
 	eng, a := scripted(t, "-dev")
@@ -113,6 +116,7 @@ func hostileContainers(t *testing.T) {
 // With any labels and variables, and with everything that the operator can allow, no check makes the agent ask itself or the
 // cloud's metadata service.
 func TestHostile_ChecksOnRealDocker(t *testing.T) {
+	testutil.Long(t)
 	dockertest.Fetch(t)
 	testutil.Offline(t, func(t *testing.T) {
 		e := dockertest.Start(t)
@@ -169,6 +173,7 @@ func hostileChecks(t *testing.T, e *dockertest.Engine, a *agent) {
 
 // A flood on a real engine: one container that exposes every port, beside it a plain one.
 func TestHostile_EveryPortOnRealDocker(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, e.Host(), "-dev", "-docker-internal")
 	e.Docker("run", "-d", "--name", "flood", "--expose", "1-65535", "-l", "SERVICE_NAME=flood", "-l", "SERVICE_TAGS="+strings.Repeat("t,", 1000), dockertest.Image)

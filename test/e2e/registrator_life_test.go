@@ -136,6 +136,7 @@ func TestEngine_LiveRestoreKeepsHealth(t *testing.T) {
 
 // A container that has mounted the socket file keeps the deleted one when dockerd restarts.
 func TestEngine_SocketMountAfterLiveRestore(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := dockertest.StartIn(t, dockertest.Netns(t), "--live-restore")
 	compose, err := os.ReadFile("../../compose/one-host/compose.yaml")
@@ -256,6 +257,7 @@ func TestEngine_RenameKeepsDrainAndDeregistration(t *testing.T) {
 
 // The same holds at another agent, which knows nothing of containers.
 func TestRegistry_DrainFollowsTheContainer(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, "", "-dev")
 	r := registratorAt(t, e, a)
@@ -302,6 +304,7 @@ func TestRegistry_DrainFollowsTheContainer(t *testing.T) {
 
 // Fabio routes to an instance while any one of its checks passes, unless checksRequired is "all".
 func TestRegistrator_FailingCheckLeavesNoPassingOne(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startRegistrator(t, e)
 	// The HEALTHCHECK passes on port 8080, and nothing listens on the service's port.

@@ -37,6 +37,7 @@ func (p *process) logs(text string) func() error {
 // What registrator's users expect: the containers are in the catalog of the agent that the address names, and come back when that
 // agent has lost everything.
 func TestRegistry_FollowsContainers(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, "", "-dev")
 	for _, service := range []string{
@@ -89,6 +90,7 @@ func (a *agent) owner(id string) (pair string) {
 
 // Docker's HEALTHCHECK and the state of a container decide at the other agent, too.
 func TestRegistry_HealthOfDocker(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, "", "-dev")
 	registratorAt(t, e, a)
@@ -130,6 +132,7 @@ func (a *agent) has(checks int, service string) func() error {
 
 // An agent that watches the same engine has registered everything already.
 func TestRegistry_AgentOfTheSameEngine(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	a := startAgent(t, e.Host(), "-dev")
 	e.Docker("run", "-d", "--name", "web", "-p", "25932:8080", "-l", "SERVICE_NAME=web", dockertest.Image)
@@ -140,6 +143,7 @@ func TestRegistry_AgentOfTheSameEngine(t *testing.T) {
 }
 
 func TestRegistry_NoAgent(t *testing.T) {
+	testutil.Long(t)
 	e := dockertest.Shared(t)
 	r := startProcess(t, append(os.Environ(), "DOCKER_HOST="+e.Host()), berthBin(t), "registrator", "-retry-attempts", "2", "-retry-interval", "10",
 		fmt.Sprintf("consul://127.0.0.1:%d", testutil.FreePort(t)))

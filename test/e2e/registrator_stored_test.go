@@ -15,6 +15,7 @@ import (
 
 // The ports are UDP, so no probe can tell that a container has ended.
 func TestStored_ContainersDieWhileDockerIsDown(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := dockertest.Start(t, "--live-restore")
 	a := startAgent(t, e.Host(), "-server", "-bootstrap-expect", "1", "-data-dir", t.TempDir())

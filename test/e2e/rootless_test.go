@@ -101,6 +101,7 @@ func (e rootlessEngine) agentOnHost(t *testing.T) {
 
 // The engine starts as with dockerd-rootless.sh.
 func TestRootless_Docker(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := newRootless(t)
 	e.start(t, `echo root:200000:65536 >ids; mount --bind ids /etc/subuid; mount --bind ids /etc/subgid
@@ -122,6 +123,7 @@ func TestRootless_Docker(t *testing.T) {
 
 // Podman 4.3 says in another way than Docker that it is rootless, and its host networking is the host's.
 func TestRootless_Podman(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	e := newRootless(t)
 	root, env := debRoot(t, "podman", "podman", "conmon", "netavark")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/dockertest"
+	"berth/internal/testkit/testutil"
 )
 
 const swarmStack = `
@@ -51,6 +52,7 @@ type swarm struct{ manager, worker labelEngine }
 
 // No request goes through the routing mesh, which needs IPVS.
 func TestSwarm(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	host := newLabelHost(t)
 	if _, err := host.exec("ip", "link", "add", "probe", "type", "vxlan", "id", "1", "dstport", "4790"); err != nil {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestTraefik_ReferenceFollowsAnotherHostsDefinition(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	engine, a := scripted(t, "-dev")
 	engine.Run(enginetest.Container{

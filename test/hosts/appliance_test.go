@@ -23,6 +23,7 @@ func blockWith(t *testing.T, page, text string) string {
 
 // TestHostCopy puts a sidecar's program in several places, and follows the manual with its examples.
 func TestHostCopy(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.NewHost(1)
 	l.ShareSidecar(h)
@@ -63,6 +64,7 @@ rm -rf /run/docker.sock; groupdel docker
 mkdir -p /var/snap/docker/7/config; ln -s 7 /var/snap/docker/current; echo {} >/var/snap/docker/7/config/daemon.json`
 
 func TestSnap(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.BuildPackage()
 	const config = "/var/snap/docker/current/config/daemon.json"

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestBookmark follows what `berth ui -bookmark` prints on a host with a firewall.
 func TestBookmark(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	phone := l.NewHost(2)
 	server := l.Cluster(1, lab.EnableUFW)[0]

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestInit_WaitsForABusyAgent freezes the agent at the moment at which its address appears.
 func TestInit_WaitsForABusyAgent(t *testing.T) {
+	testutil.Long(t)
 	h := lab.New(t).Cluster(1, `cat >/usr/local/sbin/ip <<'END'
 #!/bin/sh
 if [ "$1 $2" = "address replace" ] && mkdir /run/frozen 2>/dev/null; then

@@ -5,10 +5,13 @@ package hosts
 import (
 	"regexp"
 	"testing"
+
+	"berth/internal/testkit/testutil"
 )
 
 // TestDomain_Bystanders calls names that only the public address serves, while labels beside them are proven.
 func TestDomain_Bystanders(t *testing.T) {
+	testutil.Long(t)
 	s := newSite(t)
 	s.edge.Sh("echo '" + haproxyDefaults + "listen edge\nmode http\nbind :443 ssl crt /root/own.pem\nhttp-request return status 202' >edge.cfg\n" +
 		"systemd-run haproxy -f /root/edge.cfg")

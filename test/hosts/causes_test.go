@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestCauses breaks things on a client, and reads what the server says of them.
 func TestCauses(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2, exampleImage)
 	server, a := hosts[0], hosts[1]

@@ -12,6 +12,7 @@ import (
 
 // TestDevice follows docs/devices.md on two clients, and calls the device from the server and its containers.
 func TestDevice(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	nas := l.NewHost(7)
 	hosts := l.Cluster(3)

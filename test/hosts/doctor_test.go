@@ -13,6 +13,7 @@ import (
 
 // TestDoctor breaks hosts, and repairs them with the remedies as they are printed.
 func TestDoctor(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.BuildPackage()
 	l.RunHost(1, "settings", changedSettings)

@@ -30,6 +30,7 @@ const (
 
 // TestDomain follows docs/domain.md on two clients with their own proxies. The server is a third host, so that it can fail.
 func TestDomain(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(3, lab.EnableUFW, exampleImage)
 	server, a, b, laptop := hosts[0], hosts[1], hosts[2], l.NewHost(4)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 var webCalls = []lab.Call{{Name: "web.service.consul", Port: 8080, Want: "web"}, {Name: "web.service.consul", Want: "web"}}
@@ -20,6 +21,7 @@ func runWeb(container, ip, flags string) string {
 // TestTwoDatacenters calls one name from a client of dc1, while the cluster grows and shrinks, and then while that
 // client loses everything else in its datacenter.
 func TestTwoDatacenters(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	far, spare := l.NewHost(4), l.NewHost(5)
 	hosts := l.Cluster(3)

@@ -20,6 +20,7 @@ func hasStatus(status string, services ...string) (script string) {
 
 // TestFalseHealth_LostAddress moves a host that runs the README's first example to another address.
 func TestFalseHealth_LostAddress(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.Cluster(1)[0]
 	next, floating, absent := l.Address(101), l.Address(102), l.Address(103)
@@ -59,6 +60,7 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 
 // TestFalseHealth_DockerProxy has docker-proxy accept the connections of TCP checks.
 func TestFalseHealth_DockerProxy(t *testing.T) {
+	testutil.Long(t)
 	const closer = `python3 -c 'import socket
 s = socket.create_server(("", 80))
 while True: s.accept()[0].close()'`
@@ -78,6 +80,7 @@ while True: s.accept()[0].close()'`
 
 // TestFalseHealth_Unit reloads and restarts the unit with files that it cannot apply.
 func TestFalseHealth_Unit(t *testing.T) {
+	testutil.Long(t)
 	h := lab.New(t).Cluster(1)[0]
 	h.Sh("echo 'disable_coordinates: true' >/etc/berth/late.yaml; systemctl reload berth; berth status | grep 'restart.*disable_coordinates'")
 	h.Await("berth doctor")
@@ -104,6 +107,7 @@ func TestFalseHealth_Unit(t *testing.T) {
 
 // TestFalseHealth_ProxyBehindDockerProxy has a proxy that runs, and listens only for a while.
 func TestFalseHealth_ProxyBehindDockerProxy(t *testing.T) {
+	testutil.Long(t)
 	h := lab.New(t).Cluster(1, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0")[0]
 	h.Sh(`ip address add fd00:93::1/128 dev lo; berth domain add -proxy-labels -proof=false example.com
 		docker run -d -v /usr:/usr:ro --name proxy -l SERVICE_IGNORE=true -p [fd00:93::1]:443:443 glibc sleep 1000
@@ -118,6 +122,7 @@ func TestFalseHealth_ProxyBehindDockerProxy(t *testing.T) {
 
 // TestFalseHealth_OtherAddresses takes away the address of a proxy, and the second one of a dual-stack instance.
 func TestFalseHealth_OtherAddresses(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h, front := l.Cluster(1, "sysctl -w net.ipv6.conf.lo.disable_ipv6=0")[0], l.Address(101)
 	addresses := func(verb string) {

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestFork undoes a mistaken recovery by the steps of "Two clusters" in docs/recovery.md.
 func TestFork(t *testing.T) {
+	testutil.Long(t)
 	const accessor, oddKey = "b0000000-0000-4000-8000-000000000001", `"it's a//key ü?#%"`
 	l := lab.New(t)
 	hosts := l.Cluster(3)

@@ -18,6 +18,7 @@ const exampleImage = `tar -C /shared -c webapp | docker import -c 'ENTRYPOINT ["
 
 // TestGateway follows the manual on two hosts with ufw, and changes the replicas and the gateways under requests.
 func TestGateway(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2, lab.EnableUFW, exampleImage)
 	l.GiveImage("caddy", "caddy:2", hosts...)

@@ -43,6 +43,7 @@ var withPebble = strings.NewReplacer(
 
 // TestGatewayHTTPS follows the manual with lego and pebble, and breaks and renews the certificate under requests.
 func TestGatewayHTTPS(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	// This is not in fetch.sh, whose packages for hosts CI fetches too.
 	lab.Must(t, "sh", "-ec", "scripts/test/debroot.sh --fetch build/debroot/acme lego pebble; cp build/debroot/acme/usr/bin/* "+l.Shared)

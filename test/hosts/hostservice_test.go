@@ -12,6 +12,7 @@ import (
 
 // TestHostService has root on a client register a program that is no container.
 func TestHostService(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2)
 	j := l.NewJudge(hosts...)
@@ -41,6 +42,7 @@ func TestHostService(t *testing.T) {
 
 // TestOwnCertificate renews a client's certificate, whose expiry the server has reported.
 func TestOwnCertificate(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2)
 	server, client := hosts[0], hosts[1]

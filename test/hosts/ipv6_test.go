@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // onlyIPv6 replaces the address of a lab's host.
@@ -15,6 +16,7 @@ const onlyIPv6 = `echo 0 | tee /proc/sys/net/ipv6/conf/*/disable_ipv6; ip -4 add
 
 // TestIPv6Only follows the tutorial on hosts that have global IPv6 addresses, and IPv4 only on loopback and Docker's bridges.
 func TestIPv6Only(t *testing.T) {
+	testutil.Long(t)
 	const prefix, upstream = "2001:db8::", "2001:db8::53"
 	l := lab.New(t)
 	l.UseDebian13()
@@ -62,6 +64,7 @@ func TestIPv6Only(t *testing.T) {
 
 // TestIPv6Only_PublishedPorts calls a container in a network without IPv6 from another host, through each firewall.
 func TestIPv6Only_PublishedPorts(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	caller, h := l.NewHost(1), l.NewHost(2)
 	lab.Must(t, "make", "deb", "example-image", "DIST="+l.Shared, "GZIP_LEVEL=0")

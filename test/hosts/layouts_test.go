@@ -187,6 +187,7 @@ func (s *site) try(c layout) {
 
 // TestDomain_Layouts sends HTTPS requests by name before `berth domain add`, after it, and after the undo.
 func TestDomain_Layouts(t *testing.T) {
+	testutil.Long(t)
 	s := newSite(t)
 	for _, c := range layouts {
 		t.Log(c.name)

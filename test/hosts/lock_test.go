@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestLock runs a job on a client, with the rights that docs/locks.md names. The server waits for the same lock.
 func TestLock(t *testing.T) {
+	testutil.Long(t)
 	hosts := lab.New(t).Cluster(2)
 	server, client := hosts[0], hosts[1]
 	client.Refuses("berth lock jobs/report true", "session")

@@ -30,6 +30,7 @@ func lacks(t *testing.T, out string, texts ...string) {
 
 // TestNeighbours sets up hosts that have more than berth and Docker.
 func TestNeighbours(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.BuildPackage()
 	lab.Must(t, "cp", testrelease.Binary(t, testrelease.Third), l.Shared+"/berth-0.2.0")

@@ -13,6 +13,7 @@ import (
 
 // TestHostInUse installs beside running containers, with Docker 20.10 and 26, which copy the host's servers differently.
 func TestHostInUse(t *testing.T) {
+	testutil.Long(t)
 	const (
 		newerDocker = "install /shared/dockerd /usr/sbin; " + startDocker + "\n"
 		ownDNS      = `; mkdir -p /etc/docker; echo '{"dns": ["%[1]s"]}' >/etc/docker/daemon.json; ` + startDocker

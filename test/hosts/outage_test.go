@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 const (
@@ -37,6 +38,7 @@ type outage struct {
 
 // TestOutage changes the services of one client while the only server is off, and calls them from the other client.
 func TestOutage(t *testing.T) {
+	testutil.Long(t)
 	o := startOutage(lab.New(t))
 	o.Case("redeploy", outageLimit, o.underLoad(o.redeploy))
 	o.Case("port taken over", outageLimit, o.underLoad(o.portTakenOver))

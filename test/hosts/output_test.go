@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // linkLocalClosed rejects output to link-local addresses, as Oracle Cloud's images do. $add takes the arguments of iptables.
@@ -23,6 +24,7 @@ func outputPolicy(addrs string) string {
 
 // TestOutputFilters runs the rules that berth prints on hosts that restrict what they send.
 func TestOutputFilters(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.BuildPackage()
 	works := func(l *lab.Lab, h *lab.Host) {

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestOwnAddress_ComesBack has systemd-networkd 257 remove what it takes for foreign: berth's unreachable route if it
 // manages any interface, and berth's address if it manages lo.
 func TestOwnAddress_ComesBack(t *testing.T) {
+	testutil.Long(t)
 	const intact = `ip address show lo | grep -F 169.254.53.1; ip route show type unreachable | grep -F 169.254.53.1
 		for name in example.com consul.service.consul; do docker run --rm -v /usr:/usr:ro glibc getent hosts $name; done`
 	l := lab.New(t)

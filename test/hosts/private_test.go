@@ -11,6 +11,7 @@ import (
 
 // TestPrivatePorts follows "Publish on the private address" of docs/calling.md. host-2 also has a public address.
 func TestPrivatePorts(t *testing.T) {
+	testutil.Long(t)
 	const public, vpn = "203.0.113.5", "100.64.0.2"
 	l := lab.New(t)
 	hosts := l.Cluster(2, lab.EnableUFW)

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestProxyRecipes follows the recipes of HAProxy and nginx on two hosts with ufw, whose replicas have random ports.
 func TestProxyRecipes(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2, lab.EnableUFW, exampleImage)
 	h1, h2 := hosts[0], hosts[1]

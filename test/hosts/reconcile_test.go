@@ -21,6 +21,7 @@ const (
 
 // TestReconcile_Upgrade installs the package over a release, and never runs `berth host install`.
 func TestReconcile_Upgrade(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.BuildPackage()
 	releases := map[string]string{}
@@ -72,6 +73,7 @@ func TestReconcile_Upgrade(t *testing.T) {
 
 // TestReconcile_Interrupted kills commands, and fills the disk.
 func TestReconcile_Interrupted(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.Cluster(1, "echo search corp.example >>/etc/resolv.conf")[0]
 	before := h.Sh(hostSettings)

@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
 )
 
 // TestRecovery takes one client through each way of `berth recover`. It runs web, which it calls by name all the while.
 func TestRecovery(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	spare, far := l.NewHost(4), l.NewHost(5)
 	hosts := l.Cluster(3)

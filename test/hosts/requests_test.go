@@ -26,6 +26,7 @@ func responds(identity string, flags ...string) string {
 // TestRequests asks who responds, on two hosts that run different applications with the same names. Both have ufw,
 // with no other rules than berth has printed.
 func TestRequests(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2, lab.EnableUFW)
 	j := l.NewJudge(hosts...)

@@ -58,12 +58,13 @@ type resolverHost struct {
 	configure string // a script that gets the two servers
 	upgraded  bool   // from 0.3.0
 	stub      bool   // the host's programs query systemd-resolved
+	long      bool   // is left out under -short
 }
 
 var resolverHosts = []resolverHost{
 	{name: "plain", configure: plainResolvConf},
-	{name: "upgraded", configure: plainResolvConf, upgraded: true},
-	{name: "resolved", stub: true, configure: useResolved},
+	{name: "upgraded", configure: plainResolvConf, upgraded: true, long: true},
+	{name: "resolved", stub: true, configure: useResolved, long: true},
 }
 
 const useResolved = `printf '[Resolve]\nLLMNR=no\n' >/etc/systemd/resolved.conf
@@ -81,6 +82,9 @@ func TestResolver_BeforeEqualsAfter(t *testing.T) {
 	buildLookups(l)
 	company, public := startSite(l, len(resolverHosts))
 	for i, c := range resolverHosts {
+		if c.long && testing.Short() {
+			continue
+		}
 		l.RunHost(i+1, c.name, func(l *lab.Lab, h *lab.Host) {
 			h.Sh("echo 127.0.0.1 localhost >/etc/hosts\n" + fmt.Sprintf(c.configure, company, public))
 			outside := outsideNames(h)

@@ -42,6 +42,7 @@ const (
 
 // TestFigures_Rest prints what whole hosts cost, for `make bench-rest`. All clusters run at the same time.
 func TestFigures_Rest(t *testing.T) {
+	testutil.Long(t)
 	if *restFor == 0 {
 		t.Skip("a benchmark: run make bench-rest")
 	}

@@ -11,6 +11,7 @@ import (
 
 // TestRootOnly has files of other users where root expects its own.
 func TestRootOnly(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.BuildPackage()
 	lab.Must(t, "cp", "packaging/service.sh", l.Shared)

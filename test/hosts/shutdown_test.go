@@ -12,6 +12,7 @@ import (
 // TestShutdown shuts down each of two hosts while the other calls a service that runs on both. The only server has
 // live-restore, so its containers get no stop signal from Docker. The client's exit at once at theirs.
 func TestShutdown(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2, `if [ $(hostname) = host-1 ]; then
 		mkdir -p /etc/docker; echo '{"live-restore": true}' >/etc/docker/daemon.json; systemctl restart docker

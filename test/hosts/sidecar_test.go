@@ -21,6 +21,7 @@ const (
 
 // TestDockerOnly follows docs/install.md#in-a-container, under requests by name and through the gateway.
 func TestDockerOnly(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	page := l.ReadTutorial("docs/install.md#in-a-container")
 	h1, h2, h3 := l.NewHost(1), l.NewHost(2), l.NewHost(3)
@@ -114,6 +115,7 @@ func TestDockerOnly(t *testing.T) {
 
 // TestSidecar has a server in a container, with a client of each kind, and does what the package's hosts do in a bad week.
 func TestSidecar(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	server, client, packaged := l.NewHost(1), l.NewHost(2), l.NewHost(3)
 	l.ShareSidecar(server)

@@ -56,6 +56,7 @@ func noLookupFails(t *testing.T, h *lab.Host, step string, run func()) {
 
 // TestStandby takes the agent away in every way, and the package too. Outside names must resolve throughout.
 func TestStandby(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.NewHost(1)
 	l.BuildPackage()

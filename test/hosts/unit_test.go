@@ -67,6 +67,7 @@ systemctl daemon-reload`
 // TestUnit runs every kind of child process under the packaged unit, then restarts, upgrades and stops the agent.
 // BERTH_TEST_SYSTEMD may name a tar archive with another systemd, which is unpacked over the host's.
 func TestUnit(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.NewHost(1)
 	l.BuildPackage()

@@ -27,6 +27,7 @@ func addressOf(name string) string {
 
 // TestUserDomains_BehindARouter has a dnsmasq that forwards to berth, and is also berth's upstream.
 func TestUserDomains_BehindARouter(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	router := l.NewHost(2) // its own lookups are those of a laptop
 	useRouter := "echo nameserver " + router.IP + " >/etc/resolv.conf"
@@ -64,6 +65,7 @@ func TestUserDomains_BehindARouter(t *testing.T) {
 
 // TestUserDomains_Resolved has a link whose search domains contain the user's.
 func TestUserDomains_Resolved(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.Cluster(1, exampleImage, fmt.Sprintf(useResolved, l.Address(53), ""),
 		"resolvectl domain eth0 example.com example.org; mkdir -p /etc/berth",
@@ -117,6 +119,7 @@ const siteServer = "dnsmasq -k -z -R -a 127.0.9.53 --local=/lan/ --local=/intern
 
 // TestUserDomains_ResolvedChanges gives resolved TLS after the installation, which needs the link.
 func TestUserDomains_ResolvedChanges(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.Cluster(1, exampleImage, fmt.Sprintf(useResolved, l.Address(53), ""), "resolvectl domain eth0 lan")[0]
 	h.KeepRunning("site", siteServer)

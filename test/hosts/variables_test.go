@@ -69,6 +69,7 @@ func valuesIn(text string, variables map[string]string) (names []string) {
 }
 
 func TestVariables_StayInTheirContainer(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	hosts := l.Cluster(2)
 	server, client := hosts[0], hosts[1]
@@ -117,6 +118,7 @@ func TestVariables_StayInTheirContainer(t *testing.T) {
 }
 
 func TestVariables_AnUpgradeRemovesOnlySecrets(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	h := l.NewHost(1)
 	l.BuildPackage()

@@ -173,6 +173,7 @@ func startWritingBack(h *writerHost) {
 // TestWriters_BeforeEqualsAfter takes a host through a lease from another office, a reboot and an uninstall. Each time the
 // host and its containers must resolve what they did in that office without berth. Router advertisements arrive throughout.
 func TestWriters_BeforeEqualsAfter(t *testing.T) {
+	testutil.Long(t)
 	l := lab.New(t)
 	l.UseDebian13()
 	l.BuildPackage()

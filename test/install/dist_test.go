@@ -33,6 +33,7 @@ func (a target) files() (tarball, deb, rpm string) {
 }
 
 func TestDist(t *testing.T) {
+	testutil.Long(t)
 	checkout := filepath.Join(t.TempDir(), "berth")
 	dist := filepath.Join(checkout, "dist")
 	clone(t, checkout)
