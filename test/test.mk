@@ -43,12 +43,11 @@ test-static: ## lint, darwin and go-api
 	@$(MAKE) -s -j2 test-packages test-compiled
 	@$(SUITES) lint darwin go-api
 
-# race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. fault-short and
-# e2e-short mostly wait, and share the CPUs only with each other. Of the others the longest start first, so that all
-# lanes end together.
+# race keeps all CPUs busy, and demos and journey count requests that are late, so each runs alone. Of the others the
+# longest start first, so that all lanes end together.
 test-system: test-tools ## the suites that CI runs after test; needs root on Debian or Ubuntu
-	@BERTH_REQUIRE_DOCKER=1 $(SUITES) race then demos then journey then fault-short e2e-short \
-		then docs releases-short browser schedule host-dns portable install-test hosts-short compat-short
+	@BERTH_REQUIRE_DOCKER=1 $(SUITES) race then demos then journey \
+		then e2e-short fault-short docs browser releases-short schedule host-dns portable install-test hosts-short compat-short
 
 # The packages' tests share dist and build/stage. Those after them keep all CPUs busy.
 test-long: test-tools ## the suites with their long tests, and those that CI leaves out; needs root on Debian or Ubuntu
@@ -84,7 +83,7 @@ host-dns: ## `berth host install` with real resolvers, network managers and dock
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	@$(BERTH_FETCH) e2e
-	$(GOTEST) -tags e2e -timeout 40m -parallel $(WAITERS) ./test/e2e
+	$(GOTEST) -tags e2e -timeout 60m -parallel $(WAITERS) ./test/e2e
 
 QUICK := TestContainer_|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
@@ -92,9 +91,12 @@ e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manu
 	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -short -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand \
 		./test/e2e ./test/docs
 
+# A test of init or recover waits for a minute or two, and its agents use about a sixteenth of a CPU meanwhile. With many
+# more at once than the suite's CPU can serve, their clusters lose their leaders.
+E2E_PARALLEL ?= 16
 e2e-short: build ## e2e without e2e-quick and the long tests
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 15m -parallel $$((4 * $(CPUS))) -short -skip '$(QUICK)' ./test/e2e
+	$(GOTEST) -tags e2e -timeout 20m -parallel $(E2E_PARALLEL) -short -skip '$(QUICK)' ./test/e2e
 
 # The tests of the other packages take Linux for granted, or are too long to run twice.
 PORTABLE := ./dnsproxy/... ./test/portable ./cmd/berth/internal/proctree ./agent/journal \
@@ -147,7 +149,7 @@ fault: build ## every promised failure on real processes, and schedule; BERTH_SE
 	@$(BERTH_FETCH) engine
 	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
-		$(GOTEST) -tags fault -timeout 30m -parallel $$((3 * $(CPUS))) $(FAULT_ARGS) ./test/fault
+		$(GOTEST) -tags fault -timeout 30m -parallel $(WAITERS) $(FAULT_ARGS) ./test/fault
 
 fault-short: FAULT_ARGS = -short -skip TestSchedule
 fault-short: fault ## fault without schedule and the long tests
