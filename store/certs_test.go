@@ -113,6 +113,7 @@ func refusedWith(t *testing.T, err error, text string) {
 }
 
 func TestCertificates_ConversionAndRotationFailNoWrite(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		all := keyed(t, testcluster.Options{Servers: 2, Clients: 1}, testcluster.Options{Servers: 1, Clients: 1})

@@ -32,6 +32,7 @@ func flips(t *testing.T, file string, every int, f func(what string)) {
 }
 
 func TestDamage_NodeID(t *testing.T) {
+	testutil.Long(t)
 	cfg := serverConfig(t, t.TempDir())
 	cfg.Server, cfg.BootstrapExpect = false, 0
 	id := func() (string, error) {
@@ -123,6 +124,7 @@ func TestDamage_KnownMembers(t *testing.T) {
 
 // peers.json is written by hand, and used once: what is wrong in it is named, and it stays there.
 func TestDamage_PeersFile(t *testing.T) {
+	testutil.Long(t)
 	dir := t.TempDir()
 	s, stop := run(t, serverConfig(t, dir))
 	waitLeader(t, s)

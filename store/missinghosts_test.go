@@ -40,6 +40,7 @@ func staysQuiet(t *testing.T, n *testcluster.Node, d time.Duration) {
 }
 
 func TestMissingHosts_NamesWhoIsNotBack(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 1, Clients: 3})[0]
@@ -138,6 +139,7 @@ func TestDatacenter_WhoseLastServerHasLeftStaysForgotten(t *testing.T) {
 }
 
 func TestRollback_OfOneServerAcrossANewAuthorityHeals(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 4, Clients: 1})[0]
@@ -176,6 +178,7 @@ func TestRollback_OfTheCredentialsIsRepairedFromTheLog(t *testing.T) {
 }
 
 func TestRollback_OfTheOnlyServerIsUnhealthyUntilARotation(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 1, Clients: 1})[0]
@@ -214,6 +217,7 @@ func TestMissingHosts_AServerInRaftButNotInGossipIsUnhealthy(t *testing.T) {
 }
 
 func TestMissingHosts_BothSidesSeeASecondCluster(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 3})[0]
@@ -238,6 +242,7 @@ func TestMissingHosts_BothSidesSeeASecondCluster(t *testing.T) {
 }
 
 func TestMissingHosts_ARestoredCopyExpectsTheHostsThatItMustNotCall(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 1, Clients: 2}, testcluster.Options{Servers: 1})[0]

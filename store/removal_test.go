@@ -56,6 +56,7 @@ func silentFor(t *testing.T, server *testcluster.Node, d time.Duration) string {
 }
 
 func TestRemover_SilentClients(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := located(t, testcluster.Options{Servers: 3, Clients: 5})[0]

@@ -12,6 +12,7 @@ import (
 )
 
 func TestRest_IdleServersWriteSeldomAndStillKnowDistances(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 2})

@@ -102,6 +102,7 @@ func TestTrial_AtAJoinAddressCapturesNoHost(t *testing.T) {
 
 // The cluster has no leader meanwhile, and still lists the server whose address the trial has.
 func TestTrial_AtAServersAddressCapturesNoHost(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		all := certified(t, testcluster.Options{Servers: 2, Clients: 1}, testcluster.Options{Servers: 1, Clients: 1})
@@ -122,6 +123,7 @@ func TestTrial_AtAServersAddressCapturesNoHost(t *testing.T) {
 }
 
 func TestRestoredCopy_AtALostServersAddressGetsAllHosts(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		all := certified(t, testcluster.Options{Servers: 3, Clients: 1}, testcluster.Options{Servers: 2, Clients: 1})

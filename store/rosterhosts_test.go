@@ -111,6 +111,7 @@ func TestRoster_AServerFindsOtherDatacentersAtItsStart(t *testing.T) {
 }
 
 func TestRoster_AClientsAddressWakesNoClient(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		all := located(t, testcluster.Options{Servers: 1}, testcluster.Options{Servers: 1, Clients: 2})

@@ -205,6 +205,7 @@ func TestSnapshotRestore_RubbishEndsAtItsFirstBytes(t *testing.T) {
 
 // A snapshot is of one moment also while large writes are being applied.
 func TestSnapshotSave_WhileWritesComeIn(t *testing.T) {
+	testutil.Long(t)
 	s, _ := run(t, serverConfig(t, ""))
 	waitLeader(t, s)
 	ctx := context.Background()

@@ -150,6 +150,7 @@ func TestMigrate_MirrorsInstancesAndHealth(t *testing.T) {
 }
 
 func TestMigrate_StopsAndContinues(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMigration(t)
 	m.old.catalogPut("register", fmt.Sprintf(externalDB, "passing"))
@@ -351,6 +352,7 @@ func TestMigrate_HoldOutlastsConsulsLastServer(t *testing.T) {
 }
 
 func TestMigrate_HoldEnds(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	m := newMigration(t)
 	m.next.run("migrate", "hold", "old").mustSay(t, 1, "start `berth migrate consul ADDRESS` first")

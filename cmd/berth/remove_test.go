@@ -59,6 +59,7 @@ func (h *memberHost) refusesToken(token, command, why string) {
 }
 
 func TestRemove_Clients(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	s := newMemberHost(t, "server", "-server", "-bootstrap")
 	live, dead := newMemberHost(t, "live", "-retry-join", s.ip), newMemberHost(t, "dead", "-retry-join", s.ip)
@@ -128,6 +129,7 @@ func TestRemove_Clients(t *testing.T) {
 }
 
 func TestRemove_Servers(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := newMemberHost(t, "a", "-server", "-bootstrap")
 	joining := []string{"-server", "-bootstrap-expect", "0", "-retry-join", a.ip}
@@ -163,6 +165,7 @@ func TestRemove_Servers(t *testing.T) {
 }
 
 func TestRemove_AnotherDatacenter(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	far := newMemberHost(t, "far", "-server", "-bootstrap", "-datacenter", "dc2")
 	near := newMemberHost(t, "near", "-server", "-bootstrap", "-retry-join-wan", far.ip)
@@ -196,6 +199,7 @@ func TestRemove_AnotherDatacenter(t *testing.T) {
 }
 
 func TestRemove_WithoutCertificates(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	s := newMemberHost(t, "s", "-server", "-bootstrap").start()
 	var clients []*memberHost
@@ -224,6 +228,7 @@ func TestRemove_WithoutCertificates(t *testing.T) {
 }
 
 func TestRemove_SeveralClients(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	s := newMemberHost(t, "server", "-server", "-bootstrap")
 	hosts := []*memberHost{s}

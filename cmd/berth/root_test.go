@@ -51,6 +51,7 @@ func (h rootHost) root(command string, status int, text string) (out string) {
 }
 
 func TestRoot_OnEveryHostOfAFederation(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	s1 := startRootHost(t, "-server", "-bootstrap")
 	s2 := startRootHost(t, "-server", "-bootstrap", "-datacenter", "dc2", "-retry-join-wan", s1.ip()+":18302")

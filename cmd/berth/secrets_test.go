@@ -25,6 +25,7 @@ watches:
 `
 
 func TestDebug_ShowsNoCredentials(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	a := startLive(t, "-config", configWithSecrets, "-docker", "tcp://user:S3CRET-docker@127.0.0.1:1")
 	testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, func() error {

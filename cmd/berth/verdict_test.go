@@ -83,6 +83,7 @@ func printed[T any](a *liveAgent, args ...string) T {
 
 // Each pair of states is a service. What the commands, the metrics and the web UI's data say of it must be what DNS does.
 func TestVerdict_EveryConsumerAgreesWithDNS(t *testing.T) {
+	testutil.Long(t)
 	for _, options := range []string{
 		"hold_last_healthy: 0s", "hold_last_healthy: 0s, only_passing: true, empty_service: nodata",
 		"hold_last_healthy: 1h", "hold_last_healthy: 1h, only_passing: true",

@@ -28,6 +28,7 @@ func checkAndVerify(t *testing.T, snapshot []byte, now time.Time) (index, newest
 }
 
 func TestVerify_RefusesWhatCheckRefuses(t *testing.T) {
+	testutil.Long(t)
 	g, busy := newGen(7), newFeeder(t)
 	for range randomSteps {
 		busy.apply(busy.encode(g.next()))
@@ -66,6 +67,7 @@ func TestWriteAndVerify_CopyNoValues(t *testing.T) {
 
 // An operator can restore the snapshot of any busy cluster.
 func TestCheck_TakesWhatCommandsLeave(t *testing.T) {
+	testutil.Long(t)
 	for seed := range uint64(40) {
 		g, f := newGen(seed), newFeeder(t)
 		for i := range randomSteps {

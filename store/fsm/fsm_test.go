@@ -138,6 +138,7 @@ func TestFSM_SnapshotRestore(t *testing.T) {
 }
 
 func TestFSM_Restore_RefusesDamage(t *testing.T) {
+	testutil.Long(t)
 	f := populated(t)
 	good := snapshotOf(t, f.f)
 	hash, st := f.f.State().Read().Hash(), f.f.State()

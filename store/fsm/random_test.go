@@ -368,6 +368,7 @@ func otherReadings() []reading {
 // blocking query sleeps through a change. And no index goes back, but those of key prefixes
 // when tombstones are reaped.
 func TestFSM_BlockingReadsMissNothing(t *testing.T) {
+	testutil.Long(t)
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			g, f := newGen(1000+seed), newFeeder(t)

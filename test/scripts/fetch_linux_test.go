@@ -8,6 +8,7 @@ import (
 )
 
 func TestMirror(t *testing.T) {
+	testutil.Long(t)
 	onUbuntu(t, func(t *testing.T, m machine) {
 		testutil.Equal(t, m.sh("scripts/test/mirror.sh"), "http://"+debian)
 
@@ -20,6 +21,7 @@ func TestMirror(t *testing.T) {
 
 // Ubuntu's copy of the keyring knows only the older one of the keys that sign a suite.
 func TestFetch_Engine(t *testing.T) {
+	testutil.Long(t)
 	onUbuntu(t, func(t *testing.T, m machine) {
 		m.write("packages/docker.io/usr/sbin/dockerd", "#!/bin/sh\n")
 		m.write("packages/docker-cli/usr/bin/docker", "#!/bin/sh\necho fetched\n")
@@ -31,6 +33,7 @@ func TestFetch_Engine(t *testing.T) {
 }
 
 func TestFetch_UnknownKey(t *testing.T) {
+	testutil.Long(t)
 	onUbuntu(t, func(t *testing.T, m machine) {
 		m.publish(debian, "unstable", "-u unknown", "openresolv_1")
 		if _, err := m.try("scripts/test/resolvconf.sh ."); err == nil || !strings.Contains(err.Error(), "is not signed") {
@@ -40,6 +43,7 @@ func TestFetch_UnknownKey(t *testing.T) {
 }
 
 func TestDebroot_DroppedPackage(t *testing.T) {
+	testutil.Long(t)
 	onUbuntu(t, func(t *testing.T, m machine) {
 		m.publish(debian, "bookworm", "-u debian", "openresolv_1")
 		testutil.Equal(t, m.sh("scripts/test/debroot.sh --fetch root openresolv; cat root/openresolv"), "bookworm 1")
@@ -47,6 +51,7 @@ func TestDebroot_DroppedPackage(t *testing.T) {
 }
 
 func TestDebroot_StaleLists(t *testing.T) {
+	testutil.Long(t)
 	onUbuntu(t, func(t *testing.T, m machine) {
 		m.publish(ubuntu, "noble", "-u ubuntu", "nginx_1")
 		m.sh("apt-get update")

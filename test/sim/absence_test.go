@@ -87,6 +87,7 @@ func (s scene) returnReaped(h *host, away absence) {
 
 // The first server has no join addresses.
 func TestProgress_ReapedServerCompletesAMajority(t *testing.T) {
+	testutil.Long(t)
 	for name, away := range map[string]absence{"switched off": switchedOff, "cut off": cutOff} {
 		t.Run(name, func(t *testing.T) {
 			run := func(s scene) { s.returnReaped(s.dc.servers()[0], away) }

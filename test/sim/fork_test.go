@@ -37,6 +37,7 @@ var mistakes = map[string]func(scene) []*host{
 }
 
 func TestMistakenRecovery(t *testing.T) {
+	testutil.Long(t)
 	for name, mistake := range mistakes {
 		for _, undo := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", undone=", undo), func(t *testing.T) {

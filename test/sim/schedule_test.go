@@ -23,6 +23,7 @@ const (
 )
 
 func TestSchedule(t *testing.T) {
+	testutil.Long(t)
 	for _, seed := range testutil.Seeds(t, fixedSeeds...) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { simulate(t, newPlan(seed)) })
 	}

@@ -9,6 +9,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/signal"
+	"berth/internal/testkit/testutil"
 )
 
 // strains overlap operations as faults do, but a cluster has to work while they last.
@@ -88,6 +89,7 @@ func (s scene) returnBusy(h *host, away absence) {
 }
 
 func TestProgress_BusyClientReturnsToASlowDisk(t *testing.T) {
+	testutil.Long(t)
 	run := func(s scene) { s.returnBusy(s.clients()[0], cutOff) }
 	simulate(t, plan{steps: []step{{operation: operation{t.Name(), withClient(1), run}}}})
 }
