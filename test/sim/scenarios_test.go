@@ -106,6 +106,7 @@ func TestRecover_RefusesWhileTheServerReadsItsLog(t *testing.T) {
 
 // The removed server stays on, and its former peers' addresses come to belong to a new cluster.
 func TestRemovedServer_DoesNotCallALaterCluster(t *testing.T) {
+	testutil.Long(t)
 	remove := operation{"a dead server is removed", voters(3), func(s scene) {
 		h := s.dc.servers()[2]
 		defer h.down(powerOff)()
