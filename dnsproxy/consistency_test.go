@@ -129,9 +129,7 @@ func (m *moving) watch(ctx context.Context, t *testing.T, burst int, answered *a
 // TestServer_ChangesAtFullRate changes a service 1,000 times a second while clients ask for it as fast as this machine can, in
 // all forms: no answer is older than its question.
 func TestServer_ChangesAtFullRate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes 3 s of both processors")
-	}
+	testutil.Long(t)
 	m := &moving{catalog: newCatalog()}
 	m.s = start(t, m.catalog)
 	m.change()

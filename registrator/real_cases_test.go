@@ -137,9 +137,6 @@ func TestRealSignals(t *testing.T) {
 
 func TestRealStopLongerThanStopTimeout(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("waits for the stop timeout")
-	}
 	_, rec := startReal(t, nil)
 	name := uniq(t, "ignore")
 	id := runContainer(t, name, "-p", "80", "--stop-timeout", "1", "--", "-ignore")
