@@ -11,13 +11,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"berth/internal/host/runner"
 	"berth/internal/host/sockets"
 )
 
@@ -34,9 +37,9 @@ var (
 
 // Host is the machine that is changed: with only Out set, the one that this process runs on.
 type Host struct {
-	Root string    // all paths are below it; "" is /
-	Run  Runner    // runs other programs; nil: programs of this machine
-	Out  io.Writer // for the user
+	Root string        // all paths are below it; "" is /
+	Run  runner.Runner // runs other programs; nil: programs of this machine
+	Out  io.Writer     // for the user
 
 	// Details gets the steps of an installation, and Out then only its result and what is left to do. nil: Out gets all.
 	Details io.Writer
@@ -102,8 +105,8 @@ func (h *Host) ReportStep(level, format string, args ...any) {
 	_, _ = fmt.Fprintf(out, "  [%s] %s\n", level, fmt.Sprintf(format, args...))
 }
 
-func (h *Host) Runner() Runner {
-	return cmp.Or[Runner](h.Run, system{})
+func (h *Host) Runner() runner.Runner {
+	return cmp.Or[runner.Runner](h.Run, runner.System{})
 }
 
 func (h *Host) EUID() int {
@@ -205,4 +208,38 @@ func (h *Host) StandIn(ip netip.Addr) netip.Addr {
 func (h *Host) MayHaveAddr(ip netip.Addr) bool {
 	return ip.IsLoopback() && ip != StubListener && ip != EmbeddedDNS ||
 		slices.ContainsFunc(h.Addresses(), func(a Address) bool { return a.Addr == ip })
+}
+
+// interfaceAddrs lists the addresses of interfaces that are up.
+func interfaceAddrs() []Address {
+	ifs, _ := net.Interfaces() // without them there are no addresses
+	var all []Address
+	for _, i := range ifs {
+		if i.Flags&net.FlagUp == 0 {
+			continue
+		}
+		for _, ip := range sockets.Addrs(i.Addrs()) {
+			all = append(all, Address{i.Name, ip})
+		}
+	}
+	return all
+}
+
+func InParallel[In, Out any](list []In, f func(In) Out) []Out {
+	out := make([]Out, len(list))
+	var all sync.WaitGroup
+	for i, in := range list {
+		all.Go(func() { out[i] = f(in) })
+	}
+	all.Wait()
+	return out
+}
+
+func (h *Host) RunAll(ctx context.Context, commands [][]string) error {
+	var errs []error
+	for _, argv := range commands {
+		_, err := h.Runner().Run(ctx, "", argv...)
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }

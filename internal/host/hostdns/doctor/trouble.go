@@ -10,6 +10,7 @@ import (
 	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
+	"berth/internal/host/runner"
 	"berth/internal/host/sockets"
 	"berth/internal/problems"
 )
@@ -37,7 +38,7 @@ func Findings(h *hostdns.Host, listening []string) []problems.Finding {
 }
 
 // noPrograms runs none.
-type noPrograms struct{ hostdns.Runner }
+type noPrograms struct{ runner.Runner }
 
 func (noPrograms) Run(context.Context, string, ...string) (string, error) {
 	return "", errors.ErrUnsupported

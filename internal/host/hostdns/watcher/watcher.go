@@ -16,6 +16,7 @@ import (
 	"berth/internal/host/hostdns/install"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/hostdns/routes"
+	"berth/internal/host/runner"
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
 	"berth/internal/text/plain"
@@ -81,7 +82,7 @@ func keepAddress(ctx context.Context, h *hostdns.Host, log *slog.Logger) {
 }
 
 // fromWithin runs the steps of an installation from the watcher's own unit, for which systemctl would wait in vain.
-type fromWithin struct{ hostdns.Runner }
+type fromWithin struct{ runner.Runner }
 
 func (w fromWithin) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
 	switch own := (record.Change{Step: record.StartWatcher}); {

@@ -1,20 +1,17 @@
-package hostdns
+// Package runner runs other programs of this machine, behind an interface that tests can replace.
+package runner
 
 import (
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
-
-	"berth/internal/host/sockets"
 )
 
 // Runner runs other programs.
@@ -28,11 +25,11 @@ type Runner interface {
 // runLimit is how long a program may take.
 const runLimit = 20 * time.Second
 
-// system runs programs of this machine.
-type system struct{}
+// System runs programs of this machine.
+type System struct{}
 
 // Has also looks in folders that are not in the PATH of every user, such as /usr/sbin.
-func (system) Has(name string) bool { return program(name) != "" }
+func (System) Has(name string) bool { return program(name) != "" }
 
 func program(name string) string {
 	if p, err := exec.LookPath(name); err == nil {
@@ -48,7 +45,7 @@ func program(name string) string {
 }
 
 // Run stops the program after runLimit.
-func (system) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
+func (System) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, runLimit)
 	defer cancel()
 	p := program(argv[0])
@@ -70,38 +67,4 @@ func (system) Run(ctx context.Context, stdin string, argv ...string) (string, er
 		return out.String(), fmt.Errorf("%s: %w", strings.Join(argv, " "), err)
 	}
 	return out.String(), nil
-}
-
-// interfaceAddrs lists the addresses of interfaces that are up.
-func interfaceAddrs() []Address {
-	ifs, _ := net.Interfaces() // without them there are no addresses
-	var all []Address
-	for _, i := range ifs {
-		if i.Flags&net.FlagUp == 0 {
-			continue
-		}
-		for _, ip := range sockets.Addrs(i.Addrs()) {
-			all = append(all, Address{i.Name, ip})
-		}
-	}
-	return all
-}
-
-func InParallel[In, Out any](list []In, f func(In) Out) []Out {
-	out := make([]Out, len(list))
-	var all sync.WaitGroup
-	for i, in := range list {
-		all.Go(func() { out[i] = f(in) })
-	}
-	all.Wait()
-	return out
-}
-
-func (h *Host) RunAll(ctx context.Context, commands [][]string) error {
-	var errs []error
-	for _, argv := range commands {
-		_, err := h.Runner().Run(ctx, "", argv...)
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
 }
