@@ -3,6 +3,7 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,19 +17,24 @@ import (
 
 // Runner runs other programs.
 type Runner interface {
-	// Has tells whether a program is installed.
+	// Has reports whether a program is installed.
 	Has(name string) bool
 	// Run runs argv with stdin and returns its output. The error has what the program wrote to stderr.
 	Run(ctx context.Context, stdin string, argv ...string) (string, error)
 }
 
-// runLimit is how long a program may take.
-const runLimit = 20 * time.Second
+// Limits on the time that a program may take.
+const (
+	runLimit = 20 * time.Second
+	JobLimit = 2 * time.Minute // for the restart of a service
+)
 
 // System runs programs of this machine.
-type System struct{}
+type System struct {
+	Limit time.Duration // 0 is 20 s
+}
 
-// Has also looks in folders that are not in the PATH of every user, such as /usr/sbin.
+// Has also looks in directories that are not in the PATH of every user, such as /usr/sbin.
 func (System) Has(name string) bool { return program(name) != "" }
 
 func program(name string) string {
@@ -44,9 +50,9 @@ func program(name string) string {
 	return ""
 }
 
-// Run stops the program after runLimit.
-func (System) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, runLimit)
+// Run stops the program when the limit is over.
+func (s System) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.Limit, runLimit))
 	defer cancel()
 	p := program(argv[0])
 	if p == "" {
@@ -67,4 +73,17 @@ func (System) Run(ctx context.Context, stdin string, argv ...string) (string, er
 		return out.String(), fmt.Errorf("%s: %w", strings.Join(argv, " "), err)
 	}
 	return out.String(), nil
+}
+
+// Finish runs a program to its end, also after Ctrl-C, because a job that systemd has begun goes on. It trims the output,
+// and makes it a part of the error if the program fails.
+func Finish(ctx context.Context, r Runner, argv ...string) (string, error) {
+	out, err := r.Run(context.WithoutCancel(ctx), "", argv...)
+	switch out = strings.TrimSpace(out); {
+	case err == nil:
+		return out, nil
+	case out != "":
+		return "", fmt.Errorf("%w: %s", err, out)
+	}
+	return "", err
 }

@@ -20,6 +20,8 @@ import (
 	"berth/internal/backoff"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
+	"berth/internal/host/hostdns/install"
+	"berth/internal/host/runner"
 	"berth/internal/join/jointoken"
 	"berth/internal/problems"
 	"berth/internal/text/plain"
@@ -212,7 +214,7 @@ func (c *initCommand) offerInstall(e *cli.Env) int {
 // finishDocker has an engine without containers load daemon.json, or says what is left to do for containers.
 func finishDocker(e *cli.Env, mayRestart bool) {
 	host := new(hostdns.Host)
-	if mayRestart && doctor.DockerAwaitsRestart(host) && hostinit.RestartUnusedDocker(e.Ctx) == nil {
+	if mayRestart && doctor.DockerAwaitsRestart(host) && install.RestartIdleDocker(e.Ctx, runner.System{Limit: runner.JobLimit}) {
 		awaitDocker(e)
 		if e.Brief() {
 			e.Printf("Restarted Docker, which had no containers.")

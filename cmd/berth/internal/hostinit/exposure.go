@@ -8,6 +8,7 @@ import (
 	"berth/daemon/options"
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/host/firewall"
+	"berth/internal/host/runner"
 	"berth/internal/host/sockets"
 	"berth/internal/netaddr"
 )
@@ -64,6 +65,6 @@ func firewallRules(ctx context.Context, cfg *options.Config) string {
 		rule.Protocol, rule.Port = p.network, p.number
 		rules = append(rules, rule)
 	}
-	run := func(argv ...string) (string, error) { return command(ctx, argv[0], argv[1:]...) }
+	run := func(argv ...string) (string, error) { return runner.Finish(ctx, programs, argv...) }
 	return firewall.Find(run).Allow(rules...)
 }

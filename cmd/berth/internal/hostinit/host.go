@@ -24,6 +24,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/host/platform"
+	"berth/internal/host/runner"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/store"
@@ -47,6 +48,9 @@ var (
 	errOlderAgent = errors.New("the running agent is older than this program: restart it first")
 	errNoUnit     = errors.New("the agent is running, and no systemd unit berth.service can restart it: stop it, and run this command again")
 )
+
+// programs runs systemctl, and lists the firewall's rules.
+var programs = runner.System{Limit: runner.JobLimit}
 
 // Options are the choices of the user.
 type Options struct {
@@ -100,7 +104,7 @@ func open(ctx context.Context, o Options) (h *host, release func(), err error) {
 	if os.Geteuid() != 0 {
 		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
 	}
-	h = &host{Options: o, confDir: ConfigDir, service: findService(ctx)}
+	h = &host{Options: o, confDir: ConfigDir, service: findService(ctx, programs)}
 	if h.service != nil {
 		h.sources.Environ = h.service.environ(ctx)
 		h.Server = h.Server || isServer(h.sources.Environ)

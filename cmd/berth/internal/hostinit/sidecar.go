@@ -15,6 +15,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/config"
 	"berth/internal/datadir/backupfile"
+	"berth/internal/host/runner"
 	"berth/internal/host/sidecar"
 )
 
@@ -38,7 +39,7 @@ func (c container) active(ctx context.Context) bool { return c.state(ctx).Ready 
 func (c container) keepsFailing(ctx context.Context) bool { return c.state(ctx).Failures >= crashLoop }
 
 func (c container) do(ctx context.Context, verb string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runner.JobLimit)
 	defer cancel()
 	return refusal(c.Call(ctx, http.MethodPost, "/"+verb, nil, nil, nil))
 }

@@ -148,16 +148,16 @@ func releaseOwnAddr(ctx context.Context, h *hostdns.Host, r *record.Record) bool
 	if !r.Wrote(hostdns.StandbyUnit) {
 		return false
 	}
-	if len(probe.Dockerds(h)) > 0 {
-		if ids, err := h.Runner().Run(ctx, "", "docker", probe.LocalEngine, "ps", "-aq"); err != nil || ids != "" {
+	switch {
+	case len(probe.Dockerds(h)) == 0:
+	case !r.Wrote(hostdns.DaemonJSON):
+		if !dockerIsIdle(ctx, h.Runner()) {
 			return false
 		}
-		if r.Wrote(hostdns.DaemonJSON) {
-			if h.RunAll(ctx, [][]string{{"systemctl", "try-restart", "docker.service"}}) != nil {
-				return false
-			}
-			h.Println("  restarted Docker, which had no containers")
-		}
+	case RestartIdleDocker(ctx, h.Runner()):
+		h.Println("  restarted Docker, which had no containers")
+	default:
+		return false
 	}
 	_ = h.RunAll(ctx, removeOwnAddr) // what is left does no harm, and a boot removes it
 	return true
