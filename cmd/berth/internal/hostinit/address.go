@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/daemon/options"
 	"berth/internal/host/sockets"
 )
@@ -45,7 +46,7 @@ func interfaceAddr(name string) (found netip.Addr) {
 // withAddress settles the address for other hosts, and returns the resulting configuration.
 // routed is the address by which this host reaches the cluster, if that is known. An address
 // that the agent would choose itself is not written down, so that it follows DHCP.
-func (h *host) withAddress(f confFile, routed netip.Addr) (confFile, *options.Config, error) {
+func (h *host) withAddress(f conffile.Text, routed netip.Addr) (conffile.Text, *options.Config, error) {
 	want, err := parseAdvertise(h.Advertise)
 	if err != nil {
 		return f, nil, err
@@ -56,18 +57,18 @@ func (h *host) withAddress(f confFile, routed netip.Addr) (confFile, *options.Co
 		want = routed
 	}
 	if want.IsValid() {
-		f = f.with("advertise_addr", want.String())
+		f = f.With("advertise_addr", want.String())
 		if bind := h.cfg.Addrs.Bind; !bind.IsUnspecified() && bind != want {
 			if sockets.IsHost(want) {
-				f = f.with("bind_addr", want.String())
-			} else if bind.IsLoopback() || h.file == h.file.with("bind_addr", bind.String()) { // init wrote it
-				f = f.with("bind_addr", "0.0.0.0")
+				f = f.With("bind_addr", want.String())
+			} else if bind.IsLoopback() || h.file == h.file.With("bind_addr", bind.String()) { // init wrote it
+				f = f.With("bind_addr", "0.0.0.0")
 			}
 		}
 		cfg, err = h.load(f)
 	}
 	if err == nil && h.shouldBind(cfg) {
-		f = f.with("bind_addr", cfg.Addrs.Advertise.String())
+		f = f.With("bind_addr", cfg.Addrs.Advertise.String())
 		cfg, err = h.load(f)
 	}
 	switch {

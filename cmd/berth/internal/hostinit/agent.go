@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
@@ -140,7 +141,7 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 	if err != nil {
 		return err
 	}
-	p.file = h.enrolledFile(p) + confFile(clusterComment(t))
+	p.file = h.enrolledFile(p) + conffile.Text(clusterComment(t))
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
 		_ = h.salvage() // it has warned, and the agent starts all the same
@@ -149,7 +150,7 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 }
 
 // enrolledFile is the file of init without the cluster's settings.
-func (h *host) enrolledFile(p *plan) confFile {
+func (h *host) enrolledFile(p *plan) conffile.Text {
 	expect := 0
 	if p.federation != nil {
 		expect = 1
@@ -158,9 +159,9 @@ func (h *host) enrolledFile(p *plan) confFile {
 		return h.withRole(h.file, h.Server, expect)
 	}
 	// The role stays with the command line, so that the next start may change it.
-	f := confFile(fileHeader + everyStart)
+	f := conffile.Text(conffile.Header + everyStart)
 	if expect == 0 {
-		f = f.with("bootstrap_expect", 0)
+		f = f.With("bootstrap_expect", 0)
 	}
 	return h.withBackups(f, h.Server)
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/daemon/options"
 	"berth/internal/join/enroll"
 	"berth/internal/testkit/testutil"
@@ -32,7 +33,7 @@ func started(t *testing.T, src options.Sources) *options.Config {
 }
 
 func TestAddSavedSettings_LeavesOtherSetUpsAlone(t *testing.T) {
-	testutil.Equal(t, started(t, joined(t, fileHeader)).Node.Datacenter, "dc1") // of 0.4.0
+	testutil.Equal(t, started(t, joined(t, conffile.Header)).Node.Datacenter, "dc1") // of 0.4.0
 
 	src := joined(t, storedMark)
 	testutil.Equal(t, started(t, src).Node.Datacenter, "fra")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
@@ -22,7 +23,7 @@ const leaveLimit = 25 * time.Second
 
 // plan is what a run changes, and what the agent is to be afterwards.
 type plan struct {
-	file    confFile
+	file    conffile.Text
 	cfg     *options.Config // with file
 	data    *dataChange     // nil: none
 	cluster string          // ID that the agent must have; "": any
@@ -44,7 +45,7 @@ func (h *host) inForce(p *plan) bool { return p.file == h.file && h.needsNoResta
 
 // needsNoRestart reports whether the agent runs as planned, except for its backups, which a reload can turn on.
 func (h *host) needsNoRestart(p *plan) bool {
-	s, sameFile := h.status, p.file.without("backup") == h.file.without("backup")
+	s, sameFile := h.status, p.file.Without("backup") == h.file.Without("backup")
 	return h.running && sameFile && p.data == nil && !p.founds && s.Encrypted && s.RootCLI &&
 		s.Server == p.cfg.Store.Server && s.Addr == p.cfg.Addrs.Advertise.String()
 }
@@ -104,7 +105,7 @@ func (h *host) show(p *plan) {
 		h.say("  write %s", filepath.Join(h.confDir, newinstall.FileName))
 	}
 	if p.file != h.file {
-		h.say("  write %s:\n%s", filepath.Join(h.confDir, FileName), p.file.shown(h.file))
+		h.say("  write %s:\n%s", filepath.Join(h.confDir, FileName), p.file.Shown(h.file))
 	}
 	if p.certify != nil {
 		h.say("  give this host a certificate, in %s", datadir.Credentials.In(h.dataDir).Path)

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/internal/datadir"
 	"berth/internal/datadir/backupfile"
 )
@@ -18,12 +19,12 @@ const backupKey = "backup.directory"
 
 // withBackups turns a server's backups on, unless the operator has chosen a directory or none. It takes that back on a
 // client, which would warn of the setting.
-func (h *host) withBackups(f confFile, server bool) confFile {
-	with := func(dir string) confFile { return f.with("backup", map[string]string{"directory": dir}) }
+func (h *host) withBackups(f conffile.Text, server bool) conffile.Text {
+	with := func(dir string) conffile.Text { return f.With("backup", map[string]string{"directory": dir}) }
 	switch byInit := f == with(backupfile.DefaultDir) || f == with(h.backupsInData()); {
 	case byInit && !server:
-		return f.without("backup")
-	case !server, f.has("backup"), h.choseBackups() && !h.file.has("backup"): // else the choice was init's
+		return f.Without("backup")
+	case !server, f.Has("backup"), h.choseBackups() && !h.file.Has("backup"): // else the choice was init's
 		return f
 	case h.confDir == ConfigDir && h.mayWrite(backupfile.DefaultDir):
 		return with(backupfile.DefaultDir)

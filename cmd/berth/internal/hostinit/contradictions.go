@@ -86,7 +86,7 @@ func (h *host) checkStandalone(key string, isNew bool) error {
 	switch {
 	case len(cfg.Store.Join.WAN) > 0:
 		setting = "retry_join_wan"
-	case cfg.Node.PrimaryDatacenter != name && (primary != "" || h.file.has("primary_datacenter")):
+	case cfg.Node.PrimaryDatacenter != name && (primary != "" || h.file.Has("primary_datacenter")):
 		setting = "primary_datacenter"
 	default:
 		return nil

@@ -22,7 +22,7 @@ func (h *host) readCredentials() *hostcert.Credentials {
 
 // lostCredentials reports whether this host had a certificate that is gone.
 func (h *host) lostCredentials() bool {
-	keyless := h.file != "" && !h.file.has("encrypt") && h.cfg.Store.EncryptKey == "" && h.keyringKey() == ""
+	keyless := h.file != "" && !h.file.Has("encrypt") && h.cfg.Store.EncryptKey == "" && h.keyringKey() == ""
 	return h.credentials == nil && (keyless || exists(datadir.Certified.In(h.dataDir).Path))
 }
 

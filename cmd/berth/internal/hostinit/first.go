@@ -79,7 +79,7 @@ func (h *host) planFirst() (p *plan, err error) {
 			"would cut off: secure the cluster as docs/by-hand.md "+
 			"describe, then run this command again", problems.Names(s.Members))
 	case shared:
-		p.file = p.file.with("acl", map[string]any{"root_cli": true})
+		p.file = p.file.With("acl", map[string]any{"root_cli": true})
 		err = h.checkExisting(key)
 	default:
 		if err = h.planNew(p, key, former, !secured); err == nil && len(s.UserData) > 0 && !secured {
@@ -137,14 +137,14 @@ func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
 		if err := h.checkDatacenter(""); err != nil {
 			return err
 		}
-		p.file = p.file.with("datacenter", h.Datacenter)
+		p.file = p.file.With("datacenter", h.Datacenter)
 	}
 	switch {
 	case certified:
 	case byKey:
 		key = cmp.Or(key, gossip.NewKey())
 	default:
-		p.file = p.file.without("retry_join") // those servers have other keys
+		p.file = p.file.Without("retry_join") // those servers have other keys
 		p.certify = p.newAuthority
 	}
 	p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, openDNS)

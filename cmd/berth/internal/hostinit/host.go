@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/client"
@@ -83,7 +84,7 @@ type host struct {
 	cfg     *options.Config // with made-up values where an agent would refuse to start
 	set     []string        // keys of cfg that differ from the defaults
 	dataDir string          // resolved
-	file    confFile        // that init has written before; "": none
+	file    conffile.Text   // that init has written before; "": none
 	running bool
 	status  enroll.Status
 
@@ -156,7 +157,7 @@ func (h *host) readConfig() (err error) {
 
 func (h *host) readFile() error {
 	text, err := os.ReadFile(filepath.Join(h.confDir, FileName))
-	if h.file = confFile(text); errors.Is(err, fs.ErrNotExist) {
+	if h.file = conffile.Text(text); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
@@ -217,7 +218,7 @@ func (h *host) socket(name string) *client.Client {
 }
 
 // load returns the configuration that the agent would have with this file of init.
-func (h *host) load(file confFile) (*options.Config, error) {
+func (h *host) load(file conffile.Text) (*options.Config, error) {
 	cfg, err := h.cfg.WithInitFile(string(file))
 	if problems := new(config.Error); errors.As(err, &problems) {
 		return nil, fmt.Errorf("the agent could not start with this configuration: %w", err)

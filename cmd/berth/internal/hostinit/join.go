@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/internal/host/sockets"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
@@ -247,7 +248,7 @@ func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c e
 	return h.checkPorts(ctx, t, c, p.cfg)
 }
 
-func (h *host) withCluster(p *plan, c enroll.Cluster) confFile {
+func (h *host) withCluster(p *plan, c enroll.Cluster) conffile.Text {
 	key := ""
 	if !c.HostCertificates {
 		key = c.Keys[0]
@@ -256,19 +257,19 @@ func (h *host) withCluster(p *plan, c enroll.Cluster) confFile {
 	if c.Founding == nil {
 		seeds := plain.Each(c.Servers, func(s enroll.Server) string { return s.Gossip().String() })
 		slices.Sort(seeds)
-		f = f.with("retry_join", seeds)
+		f = f.With("retry_join", seeds)
 	} else if p.founds {
-		f = f.without("retry_join")
+		f = f.Without("retry_join")
 	}
 	// Every server has its own list, so that the datacenter stays federated without its first one.
 	if h.Server && len(c.WANSeeds) > 0 && h.cfg.Ports.SerfWAN > 0 {
-		f = f.with("retry_join_wan", c.WANSeeds)
+		f = f.With("retry_join_wan", c.WANSeeds)
 	} else if p.enters {
-		f = f.without("retry_join_wan")
+		f = f.Without("retry_join_wan")
 	}
-	return f.with("datacenter", cmp.Or(h.Datacenter, c.Datacenter)).
-		with("primary_datacenter", c.PrimaryDatacenter).
-		with("domain", c.Domain)
+	return f.With("datacenter", cmp.Or(h.Datacenter, c.Datacenter)).
+		With("primary_datacenter", c.PrimaryDatacenter).
+		With("domain", c.Domain)
 }
 
 // mayLeaveBehind refuses to take the host out of another cluster, or to drop what only it has.

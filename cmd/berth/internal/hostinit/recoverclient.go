@@ -26,7 +26,7 @@ func (r *recoverer) planEmpty(p *plan) error {
 	if err := r.contradiction("primary_datacenter", name, "the new cluster has only"); err != nil {
 		return err
 	}
-	p.file = r.withMember(p.file.with("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
+	p.file = r.withMember(p.file.With("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
 	if r.ownKey() == "" {
 		p.certify = func(context.Context) (*hostcert.Credentials, error) {
 			return recovery.NewAuthority(p.cfg.Node.Name, name, gossip.NewKey(), r.former)

@@ -174,7 +174,7 @@ func (r *recoverer) planServer() (p *plan, err error) {
 			p.data.next = &recovery.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
 		}
 	}
-	p.file = r.withRole(r.file, true, 1).without("retry_join").without("retry_join_wan")
+	p.file = r.withRole(r.file, true, 1).Without("retry_join").Without("retry_join_wan")
 	if r.backup == nil {
 		err = r.planEmpty(p)
 	} else {
@@ -221,7 +221,7 @@ func (r *recoverer) planBackup(p *plan) error {
 			"the setting encrypt from another host. If that cluster has no key, start an empty server with its " +
 			"configuration, and run `berth snapshot restore FILE`")
 	}
-	p.file = r.withMember(p.file, key, b.ACLMode, true).with("datacenter", b.Datacenter).with("primary_datacenter", b.Primary)
+	p.file = r.withMember(p.file, key, b.ACLMode, true).With("datacenter", b.Datacenter).With("primary_datacenter", b.Primary)
 	return nil
 }
 
