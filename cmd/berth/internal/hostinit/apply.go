@@ -168,7 +168,7 @@ func (t *transaction) run(ctx context.Context) error {
 
 func (t *transaction) writeFiles() error {
 	isNew := t.isNew()
-	if err := t.mkdir(t.dataDir, t.owner.uid, 0o700); err != nil {
+	if err := t.mkdir(t.dataDir, t.owner.UID, 0o700); err != nil {
 		return err
 	}
 	if err := t.mkdir(t.confDir, 0, 0o750); err != nil {
@@ -231,7 +231,7 @@ var decisive = []string{
 }
 
 func (t *transaction) mkdir(dir string, uid int, mode os.FileMode) error {
-	made, err := t.owner.mkdir(dir, uid, mode)
+	made, err := t.owner.Mkdir(dir, uid, mode)
 	if made {
 		t.undo = append(t.undo, func() error {
 			_ = os.Remove(dir) // unless an agent has used it
@@ -247,7 +247,7 @@ func (t *transaction) write(name, text, before string) error {
 		return nil
 	}
 	path := filepath.Join(t.confDir, name)
-	if err := t.owner.writeConfig(path, text); err != nil {
+	if err := t.owner.WriteConfig(path, text); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	t.say("Wrote %s", path)
@@ -255,7 +255,7 @@ func (t *transaction) write(name, text, before string) error {
 		if before == "" {
 			return os.Remove(path)
 		}
-		return t.owner.writeConfig(path, before)
+		return t.owner.WriteConfig(path, before)
 	})
 	return nil
 }

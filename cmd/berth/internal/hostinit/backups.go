@@ -45,7 +45,7 @@ func (h *host) backupsInData() string {
 // mayWrite reports whether dir is the agent's, or can be created.
 func (h *host) mayWrite(dir string) bool {
 	var info syscall.Stat_t
-	if syscall.Stat(dir, &info) == nil && h.owner.uid != 0 && int(info.Uid) != h.owner.uid {
+	if syscall.Stat(dir, &info) == nil && h.owner.UID != 0 && int(info.Uid) != h.owner.UID {
 		return false
 	}
 	err := unix.Access(dir, unix.W_OK)
@@ -69,7 +69,7 @@ func (t *transaction) makeBackupDir() error {
 	if t.backupDir(t.plan) != backupfile.DefaultDir {
 		return nil
 	}
-	return t.mkdir(backupfile.DefaultDir, t.owner.uid, 0o700)
+	return t.mkdir(backupfile.DefaultDir, t.owner.UID, 0o700)
 }
 
 // noteBackups is for a lone server, with whose disk all would be lost.

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/join/recovery"
@@ -56,7 +57,7 @@ func (c *dataChange) matches(root *os.Root) (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-func (c *dataChange) apply(root *os.Root, o owner) error {
+func (c *dataChange) apply(root *os.Root, o hostfs.Owner) error {
 	c.aside = cmp.Or(c.prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
 	if c.next != nil {
 		if err := markPending(root, c.aside, *c.next); err != nil {
@@ -75,7 +76,7 @@ func (c *dataChange) apply(root *os.Root, o owner) error {
 	c.clean = true
 	// By name, a backup comes after the credentials and the cluster ID with which it must start.
 	for _, name := range slices.Sorted(maps.Keys(c.files)) {
-		if err := o.create(root, name, c.files[name]); err != nil {
+		if err := o.Create(root, name, c.files[name]); err != nil {
 			return err
 		}
 	}
@@ -90,7 +91,7 @@ func (c *dataChange) apply(root *os.Root, o owner) error {
 			errs = append(errs, root.WriteFile(name, text, 0o600))
 		}
 		if os.Geteuid() == 0 {
-			errs = append(errs, root.Lchown(name, o.uid, o.gid))
+			errs = append(errs, root.Lchown(name, o.UID, o.GID))
 		}
 	}
 	return errors.Join(errs...)

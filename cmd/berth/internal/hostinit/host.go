@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/client"
@@ -79,7 +80,7 @@ type host struct {
 	sources options.Sources // of the agent
 	confDir string          // where the files of init go
 	service service         // nil: nothing here can start the agent
-	owner   owner
+	owner   hostfs.Owner
 
 	cfg     *options.Config // with made-up values where an agent would refuse to start
 	set     []string        // keys of cfg that differ from the defaults
@@ -147,7 +148,7 @@ func (h *host) readConfig() (err error) {
 	if h.dataDir, err = datadir.Resolve(h.cfg.Node.DataDir, h.cfg.Store.Server); err != nil {
 		return err
 	}
-	h.owner = findOwner(h.dataDir, h.confDir)
+	h.owner = hostfs.FindOwner(h.dataDir, h.confDir)
 	h.credentials = h.readCredentials()
 	if h.confDir == "" {
 		return nil

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/join/enroll"
@@ -80,7 +81,7 @@ func (h *host) readRaft(root *os.Root, dir string, next recovery.Baseline) (reco
 		return recovery.Salvage{}, err
 	}
 	cfg := h.cfg.Store
-	if cfg.DataDir = h.dataDir; h.owner.uid != os.Geteuid() {
+	if cfg.DataDir = h.dataDir; h.owner.UID != os.Geteuid() {
 		cfg.DataDir = os.TempDir()
 	}
 	return store.Salvage(cfg, raft, next)
@@ -89,7 +90,7 @@ func (h *host) readRaft(root *os.Root, dir string, next recovery.Baseline) (reco
 // markPending precedes the move of the raft files into dir. The agent's user may look for the mark.
 func markPending(root *os.Root, dir string, next recovery.Baseline) error {
 	text, _ := json.Marshal(pendingExport{pendingVersion, next}) // strings and numbers
-	return errors.Join(root.MkdirAll(dir, 0o700), root.Chmod(dir, 0o711), self.create(root, path.Join(dir, recovery.PendingFile), text))
+	return errors.Join(root.MkdirAll(dir, 0o700), root.Chmod(dir, 0o711), hostfs.Self.Create(root, path.Join(dir, recovery.PendingFile), text))
 }
 
 func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
@@ -150,12 +151,12 @@ func (h *host) export(root *os.Root, dir string) error {
 		if content := saved.Files[file.name]; content != nil {
 			name := path.Join(dir, file.name)
 			_ = root.Remove(name) // of an earlier attempt
-			if err := self.create(root, name, content); err != nil {
+			if err := hostfs.Self.Create(root, name, content); err != nil {
 				_ = root.Remove(name) // it is incomplete
 				return err
 			}
 			shown := filepath.Join(h.dataDir, name)
-			if file.name == recovery.ReportFile && h.owner.uid != self.uid {
+			if file.name == recovery.ReportFile && h.owner.UID != hostfs.Self.UID {
 				if shown, err = copyReport(content); err != nil {
 					return err
 				}

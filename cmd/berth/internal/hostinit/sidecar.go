@@ -80,7 +80,7 @@ func (h *host) writeFirstFiles(asServer bool) error {
 		return nil
 	}
 	if defaults := filepath.Join(ConfigDir, newinstall.FileName); !h.hasStarted() && !exists(defaults) {
-		if err := h.owner.writeConfig(defaults, newinstall.Defaults); err != nil {
+		if err := h.owner.WriteConfig(defaults, newinstall.Defaults); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func (h *host) writeFirstFiles(asServer bool) error {
 	if _, chosen := h.cfg.UserSetting("server"); asServer && chosen == "" && len(h.cfg.Store.Join.LAN) == 0 {
 		text += loneServer
 	}
-	return h.owner.writeConfig(filepath.Join(ConfigDir, firstFile), text)
+	return h.owner.WriteConfig(filepath.Join(ConfigDir, firstFile), text)
 }
 
 // isServer reports whether variables, which override every file, make the agent a server.
