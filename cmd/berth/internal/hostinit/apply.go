@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -52,7 +51,7 @@ func (h *host) needsNoRestart(p *plan) bool {
 
 // carryOut shows the plan or applies it.
 func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
-	running := Result{Running: true, Agent: h.socket(enroll.CLISocket)}
+	running := Result{Running: true, Agent: h.agent.CLI}
 	switch {
 	case h.inForce(p) && h.DryRun:
 		h.say("Dry run: there is nothing to change.")
@@ -297,7 +296,7 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	}
 	limit := time.Second
 	// Without a leave, the cluster would wait for this host for days, or count it for its quorum.
-	if t.restarted && t.enters && t.leave(ctx) {
+	if t.restarted && t.enters && t.agent.Leave(ctx) {
 		limit = leaveLimit
 	}
 	if !undone {
@@ -319,15 +318,4 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 		return t.service.do(ctx, "stop")
 	}
 	return err
-}
-
-// leave asks the agent to leave the cluster and end. One that is starting may have joined already.
-func (t *transaction) leave(ctx context.Context) (asked bool) {
-	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); time.Sleep(pollEvery) {
-		admin := t.socket(enroll.AdminSocket)
-		if admin.Call(ctx, http.MethodPost, enroll.PathLeave, nil, nil, nil) == nil {
-			return true
-		}
-	}
-	return false
 }

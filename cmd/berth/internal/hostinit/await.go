@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
@@ -32,7 +33,7 @@ func (h *host) await(ctx context.Context, p *plan) error {
 		case tries%10 == 0 && !h.inForce(p) && h.service.keepsFailing(ctx):
 			return fmt.Errorf("%s does not stay up", h.service)
 		}
-		if err := backoff.Sleep(ctx, pollEvery); err != nil {
+		if err := backoff.Sleep(ctx, localagent.PollEvery); err != nil {
 			return err
 		}
 	}
@@ -40,7 +41,7 @@ func (h *host) await(ctx context.Context, p *plan) error {
 
 // missing names the first thing that the agent lacks; "" when it is ready.
 func (h *host) missing(ctx context.Context, p *plan) string {
-	s, err := h.ask(ctx)
+	s, err := h.agent.Status(ctx)
 	switch {
 	case err != nil || s.Starting:
 		return "the agent does not respond"
@@ -97,12 +98,12 @@ func resolves(ctx context.Context, cfg *options.Config, datacenter string) error
 
 // awaitVote waits until a new server counts for the quorum. It is a member either way.
 func (h *host) awaitVote(ctx context.Context) {
-	s, _ := h.ask(ctx) // no response: no vote
+	s, _ := h.agent.Status(ctx) // no response: no vote
 	if !s.Voter {
 		h.say("Waiting until this server votes")
 	}
-	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = h.ask(ctx) {
-		if time.Now().After(end) || backoff.Sleep(ctx, pollEvery) != nil {
+	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = h.agent.Status(ctx) {
+		if time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
 			h.say("Warning: this server does not vote yet; `berth operator autopilot state` says why.")
 			return
 		}

@@ -19,6 +19,7 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
+	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/client"
@@ -41,15 +42,9 @@ const (
 // SocketLink leads commands to the agent's socket if data_dir is not the package's.
 const SocketLink = ConfigDir + "/." + enroll.CLISocket
 
-const (
-	pollEvery    = 100 * time.Millisecond
-	startupLimit = 30 * time.Second // for an agent that is starting when init begins
-)
+const startupLimit = 30 * time.Second // for an agent that is starting when init begins
 
-var (
-	errOlderAgent = errors.New("the running agent is older than this program: restart it first")
-	errNoUnit     = errors.New("the agent is running, and no systemd unit berth.service can restart it: stop it, and run this command again")
-)
+var errNoUnit = errors.New("the agent is running, and no systemd unit berth.service can restart it: stop it, and run this command again")
 
 // programs runs systemctl, and lists the firewall's rules.
 var programs = runner.System{Limit: runner.JobLimit}
@@ -86,6 +81,7 @@ type host struct {
 	set     []string        // keys of cfg that differ from the defaults
 	dataDir string          // resolved
 	file    conffile.Text   // that init has written before; "": none
+	agent   localagent.Agent
 	running bool
 	status  enroll.Status
 
@@ -149,6 +145,7 @@ func (h *host) readConfig() (err error) {
 		return err
 	}
 	h.owner = hostfs.FindOwner(h.dataDir, h.confDir)
+	h.agent = localagent.In(h.dataDir)
 	h.credentials = h.readCredentials()
 	if h.confDir == "" {
 		return nil
@@ -172,12 +169,12 @@ func (h *host) readState(ctx context.Context) (err error) {
 		}
 	}
 	for end := time.Now().Add(startupLimit); ; {
-		h.status, err = h.ask(ctx)
+		h.status, err = h.agent.Status(ctx)
 		if h.running = err == nil && !h.status.Starting; h.running {
 			return nil
 		}
 		if client.HasStatus(err, http.StatusNotFound) {
-			return errOlderAgent
+			return localagent.ErrOlder
 		}
 		if !inUse(h.dataDir) && (h.service == nil || !h.service.active(ctx) || h.mayReplaceData && h.service.keepsFailing(ctx)) {
 			break
@@ -186,7 +183,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 			return fmt.Errorf("the agent runs, but does not respond at %s: restart or stop it first",
 				filepath.Join(h.dataDir, enroll.AdminSocket))
 		}
-		if err := backoff.Sleep(ctx, pollEvery); err != nil {
+		if err := backoff.Sleep(ctx, localagent.PollEvery); err != nil {
 			return err
 		}
 	}
@@ -204,18 +201,6 @@ func (h *host) readState(ctx context.Context) (err error) {
 		slices.Sort(h.status.Members)
 	}
 	return nil
-}
-
-func (h *host) ask(ctx context.Context) (status enroll.Status, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	err = h.socket(enroll.AdminSocket).Get(ctx, enroll.PathStatus, nil, &status)
-	return status, err
-}
-
-// socket is a client for a socket in the data directory, which ignores the user's variables.
-func (h *host) socket(name string) *client.Client {
-	return client.AtSocket(filepath.Join(h.dataDir, name))
 }
 
 // load returns the configuration that the agent would have with this file of init.

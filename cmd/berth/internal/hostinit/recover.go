@@ -9,11 +9,11 @@ import (
 	"os"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
-	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
 	"berth/store"
@@ -57,9 +57,9 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	defer release()
 	r := &recoverer{host: h, replace: o.Replace}
 	plan, err := r.decide(ctx, o.File)
-	out := Recovered{Step: plan.Step, Admin: h.socket(enroll.AdminSocket), mark: datadir.Recovering.In(h.dataDir).Path}
+	out := Recovered{Step: plan.Step, Admin: h.agent.Admin, mark: datadir.Recovering.In(h.dataDir).Path}
 	switch {
-	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.hasLeader(ctx):
+	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.agent.HasLeader(ctx):
 		_ = os.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if that run has left it
 		h.say("The recovery that was interrupted here has succeeded.")
 	case err != nil:
@@ -73,15 +73,9 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 		_ = h.salvage() // it has warned, and the recovery has worked
 	}
 	if out.Running = h.service != nil || h.running; out.Running {
-		out.Agent = h.socket(enroll.CLISocket)
+		out.Agent = h.agent.CLI
 	}
 	return out, nil
-}
-
-// hasLeader asks anew. The leader that a survey has found may be on the other side of a fork.
-func (h *host) hasLeader(ctx context.Context) bool {
-	s, err := h.ask(ctx)
-	return err == nil && s.HasLeader && s.Server
 }
 
 // End follows the last output of a recovery. Until then, another run only repeats that output.
@@ -96,10 +90,11 @@ func openToRecover(ctx context.Context, o RecoverOptions) (h *host, release func
 		return open(ctx, o.Options)
 	}
 	h = &host{Options: o.Options, dataDir: datadir.Current(o.DataDir), running: true}
+	h.agent = localagent.In(h.dataDir)
 	if err := refuseFullDisk(h.dataDir); err != nil {
 		return nil, nil, err
 	}
-	if h.status, err = h.ask(ctx); err != nil {
+	if h.status, err = h.agent.Status(ctx); err != nil {
 		return nil, nil, fmt.Errorf("no agent responds in %s: start it, and run this command as root or as its user: %w", h.dataDir, err)
 	}
 	return h, func() {}, nil
@@ -168,9 +163,9 @@ func (r *recoverer) cannotStart(ctx context.Context) error {
 // survey asks the agent, or else looks with this host's certificate.
 func (r *recoverer) survey(ctx context.Context) (s recovery.Survey, err error) {
 	for end := time.Now().Add(startupLimit); r.running; { // the agent may be starting again for an earlier run
-		err = r.socket(enroll.AdminSocket).Get(ctx, recovery.PathSurvey, nil, &s)
-		if err == nil || errors.As(err, new(*client.StatusError)) || time.Now().After(end) || backoff.Sleep(ctx, pollEvery) != nil {
-			return s, refusal(err)
+		err = r.agent.Admin.Get(ctx, recovery.PathSurvey, nil, &s)
+		if err == nil || errors.As(err, new(*client.StatusError)) || time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
+			return s, localagent.Refusal(err)
 		}
 	}
 	if r.credentials == nil {
@@ -178,17 +173,6 @@ func (r *recoverer) survey(ctx context.Context) (s recovery.Survey, err error) {
 	}
 	s, _, err = store.Visit(ctx, r.cfg.Store, r.credentials, nil)
 	return s, err
-}
-
-// refusal returns an agent's reason without the status.
-func refusal(err error) error {
-	if client.HasStatus(err, http.StatusNotFound) {
-		return errOlderAgent
-	}
-	if refused, ok := errors.AsType[*client.StatusError](err); ok {
-		return errors.New(refused.Text)
-	}
-	return err
 }
 
 // carryOutRecovery shows the plan, asks, and returns when this host leads.
@@ -256,13 +240,12 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 	if err := r.mark(datadir.Recovering); err != nil {
 		return err
 	}
-	admin := r.socket(enroll.AdminSocket)
 	// The agent may stop before its response is out, so only a refusal counts.
-	if err := admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
-		return errors.Join(refusal(err), os.Remove(datadir.Recovering.In(r.dataDir).Path))
+	if err := r.agent.Admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
+		return errors.Join(localagent.Refusal(err), os.Remove(datadir.Recovering.In(r.dataDir).Path))
 	}
 	for end := time.Now().Add(readyLimit); ; {
-		s, err := r.ask(ctx)
+		s, err := r.agent.Status(ctx)
 		done := s.InPrimary
 		if step == recovery.Continue { // until the agent starts again, a leader would be one of the old servers
 			done = s.History != r.status.History || s.Peers == 0
@@ -273,7 +256,7 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 		if time.Now().After(end) {
 			return fmt.Errorf("the agent has no leader after %v: see its log, and run this command again", readyLimit)
 		}
-		if backoff.Sleep(ctx, pollEvery) != nil {
+		if backoff.Sleep(ctx, localagent.PollEvery) != nil {
 			return errors.New("interrupted. The agent goes on with the recovery: run this command again to see the result")
 		}
 	}

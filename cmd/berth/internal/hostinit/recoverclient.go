@@ -11,7 +11,6 @@ import (
 	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
-	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/recovery"
 	"berth/store"
@@ -38,7 +37,7 @@ func (r *recoverer) planEmpty(p *plan) error {
 // readRemains sets r.former, and returns the first state of the new cluster.
 func (r *recoverer) readRemains(ctx context.Context) (archive []byte, err error) {
 	if r.running {
-		admin := r.socket(enroll.AdminSocket)
+		admin := r.agent.Admin
 		err = errors.Join(admin.Get(ctx, recovery.PathOwn, nil, &archive), admin.Get(ctx, recovery.PathHosts, nil, &r.former))
 	} else {
 		var empty bytes.Buffer

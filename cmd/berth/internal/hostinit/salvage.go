@@ -62,7 +62,7 @@ func lacksNames(next recovery.Baseline) bool {
 
 func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
 	if h.running {
-		err = h.socket(enroll.AdminSocket).Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
+		err = h.agent.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
 	root, err := os.OpenRoot(h.dataDir)

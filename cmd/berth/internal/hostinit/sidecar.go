@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/client"
@@ -41,7 +42,7 @@ func (c container) keepsFailing(ctx context.Context) bool { return c.state(ctx).
 func (c container) do(ctx context.Context, verb string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runner.JobLimit)
 	defer cancel()
-	return refusal(c.Call(ctx, http.MethodPost, "/"+verb, nil, nil, nil))
+	return localagent.Refusal(c.Call(ctx, http.MethodPost, "/"+verb, nil, nil, nil))
 }
 
 func (container) log(context.Context) string { return "\n`" + sidecar.Logs + "` shows the agent's log" }
