@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
@@ -118,7 +119,7 @@ func (h *host) show(p *plan) {
 	case h.needsNoRestart(p):
 		h.say("  reload the agent")
 	default:
-		h.say("  say how to start the agent, since there is no systemd unit %s", unit)
+		h.say("  say how to start the agent, since there is no systemd unit %s", supervisor.Unit)
 	}
 }
 
@@ -264,7 +265,7 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 	if ctx.Err() != nil {
 		cause = errors.New("interrupted")
 	} else if t.restarted {
-		cause = fmt.Errorf("%w%s", cause, t.service.log(ctx))
+		cause = fmt.Errorf("%w%s", cause, t.service.Log(ctx))
 	}
 	ctx = context.WithoutCancel(ctx)
 	t.step("Undoing the changes")
@@ -311,11 +312,11 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 		return nil
 	}
 	if _, err := os.Stat(t.dataDir); err != nil {
-		return t.service.do(ctx, "stop")
+		return t.service.Do(ctx, "stop")
 	}
 	err := t.restartAround(ctx, undo)
 	if !t.running && undone {
-		return t.service.do(ctx, "stop")
+		return t.service.Do(ctx, "stop")
 	}
 	return err
 }

@@ -177,7 +177,7 @@ func (h *host) restartAround(ctx context.Context, change func(*os.Root) error) (
 		restarting, restarted := context.WithCancel(context.WithoutCancel(ctx))
 		changed := make(chan error, 1)
 		go func() { changed <- whenUnused(restarting, h.dataDir, change) }()
-		restartErr := h.service.do(ctx, "restart")
+		restartErr := h.service.Do(ctx, "restart")
 		restarted()
 		if err = <-changed; restartErr != nil || !errors.Is(err, errInUse) {
 			return errors.Join(restartErr, err)

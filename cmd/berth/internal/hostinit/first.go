@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"berth"
+	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/internal/datadir"
 	"berth/internal/host/sidecar"
 	"berth/internal/join/hostcert"
@@ -183,5 +184,5 @@ func (h *host) sayHowToStart(then string) {
 		verb = "Restart"
 	}
 	h.say("This host has no systemd unit %s. %s the agent with\n\n  berth agent -config-dir %s\n\n%s",
-		unit, verb, h.confDir, then)
+		supervisor.Unit, verb, h.confDir, then)
 }

@@ -20,6 +20,7 @@ import (
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
+	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/client"
@@ -72,9 +73,9 @@ type Result struct {
 // host is this machine as it was found.
 type host struct {
 	Options
-	sources options.Sources // of the agent
-	confDir string          // where the files of init go
-	service service         // nil: nothing here can start the agent
+	sources options.Sources    // of the agent
+	confDir string             // where the files of init go
+	service supervisor.Service // nil: nothing here can start the agent
 	owner   hostfs.Owner
 
 	cfg     *options.Config // with made-up values where an agent would refuse to start
@@ -102,9 +103,9 @@ func open(ctx context.Context, o Options) (h *host, release func(), err error) {
 	if os.Geteuid() != 0 {
 		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
 	}
-	h = &host{Options: o, confDir: ConfigDir, service: findService(ctx, programs)}
+	h = &host{Options: o, confDir: ConfigDir, service: supervisor.Find(ctx, programs)}
 	if h.service != nil {
-		h.sources.Environ = h.service.environ(ctx)
+		h.sources.Environ = h.service.Environ(ctx)
 		h.Server = h.Server || isServer(h.sources.Environ)
 	}
 	release = func() {}
@@ -176,7 +177,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 		if client.HasStatus(err, http.StatusNotFound) {
 			return localagent.ErrOlder
 		}
-		if !inUse(h.dataDir) && (h.service == nil || !h.service.active(ctx) || h.mayReplaceData && h.service.keepsFailing(ctx)) {
+		if !inUse(h.dataDir) && (h.service == nil || !h.service.Active(ctx) || h.mayReplaceData && h.service.KeepsFailing(ctx)) {
 			break
 		}
 		if time.Now().After(end) {

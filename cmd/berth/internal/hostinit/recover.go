@@ -146,7 +146,7 @@ func (r *recoverer) startServer(ctx context.Context) error {
 		return errNotRunning
 	}
 	r.say("Starting %s", r.service)
-	if r.service.do(ctx, "start") != nil {
+	if r.service.Do(ctx, "start") != nil {
 		return r.cannotStart(ctx)
 	}
 	if err := r.readState(ctx); err != nil || r.running {
@@ -157,7 +157,7 @@ func (r *recoverer) startServer(ctx context.Context) error {
 
 func (r *recoverer) cannotStart(ctx context.Context) error {
 	return fmt.Errorf("the agent does not start.%s\nIf its data is lost, run: berth recover %s",
-		r.service.log(ctx), plain.Operand(cmp.Or(r.newestBackup(), "FILE")))
+		r.service.Log(ctx), plain.Operand(cmp.Or(r.newestBackup(), "FILE")))
 }
 
 // survey asks the agent, or else looks with this host's certificate.

@@ -5,47 +5,18 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
-	"berth/internal/client"
 	"berth/internal/config"
 	"berth/internal/datadir/backupfile"
-	"berth/internal/host/runner"
-	"berth/internal/host/sidecar"
 )
 
 // SidecarDirs are what a container has to share with its host, so that its agent is set up like the package's.
 var SidecarDirs = []string{ConfigDir, DataDir, backupfile.DefaultDir}
-
-// container is the supervisor of `berth sidecar`. It can be reached from its container, and from the host.
-type container struct{ *client.Client }
-
-func (container) String() string { return "the agent" }
-
-func (c container) state(ctx context.Context) (s sidecar.State) {
-	_ = c.Get(ctx, sidecar.PathState, nil, &s) // without a response nothing runs
-	return s
-}
-
-func (c container) environ(ctx context.Context) []string { return c.state(ctx).Environ }
-
-func (c container) active(ctx context.Context) bool { return c.state(ctx).Ready }
-
-func (c container) keepsFailing(ctx context.Context) bool { return c.state(ctx).Failures >= crashLoop }
-
-func (c container) do(ctx context.Context, verb string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runner.JobLimit)
-	defer cancel()
-	return localagent.Refusal(c.Call(ctx, http.MethodPost, "/"+verb, nil, nil, nil))
-}
-
-func (container) log(context.Context) string { return "\n`" + sidecar.Logs + "` shows the agent's log" }
 
 const (
 	firstFile = "berth.yaml"
