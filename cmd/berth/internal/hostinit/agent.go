@@ -144,7 +144,7 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 	p.file = h.enrolledFile(p) + conffile.Text(clusterComment(t))
 	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = h.carryOut(ctx, p)
-		_ = h.salvage() // it has warned, and the agent starts all the same
+		_ = h.exporter().Finish() // it has warned, and the agent starts all the same
 	}
 	return err
 }

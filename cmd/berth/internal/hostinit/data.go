@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
+	"berth/cmd/berth/internal/hostinit/internal/salvage"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/join/recovery"
@@ -60,7 +61,7 @@ func (c *dataChange) matches(root *os.Root) (names []string) {
 func (c *dataChange) apply(root *os.Root, o hostfs.Owner) error {
 	c.aside = cmp.Or(c.prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
 	if c.next != nil {
-		if err := markPending(root, c.aside, *c.next); err != nil {
+		if err := salvage.MarkPending(root, c.aside, *c.next); err != nil {
 			return err
 		}
 	}

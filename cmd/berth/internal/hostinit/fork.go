@@ -78,7 +78,7 @@ func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
 	if len(h.status.Datacenters) > 0 && h.status.Cluster != p.cluster {
 		h.say("The token's cluster is not federated with %s.", problems.Names(h.status.Datacenters))
 	}
-	if !h.announce(ctx, *p.data.next, "the token's cluster") || h.DryRun || h.Agree == nil {
+	if !h.exporter().Announce(ctx, *p.data.next, "the token's cluster") || h.DryRun || h.Agree == nil {
 		return nil
 	}
 	return h.Agree()

@@ -20,6 +20,7 @@ import (
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
+	"berth/cmd/berth/internal/hostinit/internal/salvage"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/daemon/options"
 	"berth/internal/backoff"
@@ -224,3 +225,14 @@ func (h *host) hasStarted() bool { return datadir.Started(h.dataDir) }
 
 // hasLeft reports whether `berth leave` or `berth remove` keeps this host out of its cluster.
 func (h *host) hasLeft() bool { return exists(datadir.Left.In(h.dataDir).Path) }
+
+func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.Raft.Name)) }
+
+// exporter saves what this host's server gives up.
+func (h *host) exporter() salvage.Exporter {
+	e := salvage.Exporter{DataDir: h.dataDir, Store: h.cfg.Store, Owner: h.owner, Say: h.say}
+	if h.running {
+		e.Admin = h.agent.Admin
+	}
+	return e
+}

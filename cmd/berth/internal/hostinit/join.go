@@ -39,7 +39,7 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	result, err := h.carryOut(ctx, p)
 	var unexported error
 	if err == nil && !h.DryRun {
-		unexported = h.salvage()
+		unexported = h.exporter().Finish()
 	}
 	result.Invites = p.cluster == ""
 	switch {

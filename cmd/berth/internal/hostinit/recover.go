@@ -70,7 +70,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 		}
 	}
 	if h.cfg != nil { // with -data-dir nothing is moved aside
-		_ = h.salvage() // it has warned, and the recovery has worked
+		_ = h.exporter().Finish() // it has warned, and the recovery has worked
 	}
 	if out.Running = h.service != nil || h.running; out.Running {
 		out.Agent = h.agent.CLI
@@ -195,7 +195,7 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 		r.say("The backup is of another cluster than this host: %s.", r.bothClusters())
 	}
 	if p != nil && p.data.next != nil {
-		r.announce(ctx, *p.data.next, "the recovered cluster")
+		r.exporter().Announce(ctx, *p.data.next, "the recovered cluster")
 	}
 	if err := r.Agree(); err != nil {
 		return err

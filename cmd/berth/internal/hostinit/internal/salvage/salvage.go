@@ -1,4 +1,5 @@
-package hostinit
+// Package salvage exports the data of a server that gives up its raft log, and reports what the next cluster lacks.
+package salvage
 
 import (
 	"cmp"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
+	"berth/internal/client"
 	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/join/enroll"
@@ -33,19 +35,26 @@ type pendingExport struct {
 	recovery.Baseline
 }
 
-func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.Raft.Name)) }
+// Exporter works on one data directory.
+type Exporter struct {
+	DataDir string
+	Store   store.Config                     // of the server, as store.Salvage needs it
+	Owner   hostfs.Owner                     // of DataDir
+	Admin   *client.Client                   // at the admin socket; nil if the agent is stopped
+	Say     func(format string, args ...any) // prints a line
+}
 
-// announce says what this server is about to set aside. It reports whether that may be anything which other lacks.
-func (h *host) announce(ctx context.Context, next recovery.Baseline, other string) (loses bool) {
-	writes, err := h.lackingIn(ctx, next)
+// Announce says what this server is about to set aside. It reports whether that may be anything which other lacks.
+func (e Exporter) Announce(ctx context.Context, next recovery.Baseline, other string) (loses bool) {
+	writes, err := e.lackingIn(ctx, next)
 	switch {
 	case err != nil, next.Rows == nil && len(writes) == 0: // as from an agent of 0.4.0, or corrupt files
-		h.say("This server may have writes or deletions that %s lacks. Its data is moved aside, in %s.", other, h.dataDir)
+		e.Say("This server may have writes or deletions that %s lacks. Its data is moved aside, in %s.", other, e.DataDir)
 	case len(writes) > 0:
-		h.say("This server has changes that %s lacks: %v. Its data is moved aside, and saved in %s.", other, writes, h.dataDir)
+		e.Say("This server has changes that %s lacks: %v. Its data is moved aside, and saved in %s.", other, writes, e.DataDir)
 	}
 	if next.Since > 0 && lacksNames(next) && len(writes) > 0 {
-		h.say("That cluster runs an older release. For a report that repeats deletions and revocations, upgrade its servers first.")
+		e.Say("That cluster runs an older release. For a report that repeats deletions and revocations, upgrade its servers first.")
 	}
 	return err != nil || next.Rows == nil || len(writes) > 0
 }
@@ -60,35 +69,35 @@ func lacksNames(next recovery.Baseline) bool {
 	return false
 }
 
-func (h *host) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
-	if h.running {
-		err = h.agent.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
+func (e Exporter) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
+	if e.Admin != nil {
+		err = e.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
-	root, err := os.OpenRoot(h.dataDir)
+	root, err := os.OpenRoot(e.DataDir)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = root.Close() }()
-	found, err := h.readRaft(root, ".", next)
+	found, err := e.readRaft(root, ".", next)
 	return found.Writes, err
 }
 
 // readRaft works on a copy. Root keeps it outside the data directory, because it follows no path that another user controls.
-func (h *host) readRaft(root *os.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
+func (e Exporter) readRaft(root *os.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
 	raft, err := fs.Sub(root.FS(), path.Join(dir, datadir.Raft.Name))
 	if err != nil {
 		return recovery.Salvage{}, err
 	}
-	cfg := h.cfg.Store
-	if cfg.DataDir = h.dataDir; h.owner.UID != os.Geteuid() {
+	cfg := e.Store
+	if cfg.DataDir = e.DataDir; e.Owner.UID != os.Geteuid() {
 		cfg.DataDir = os.TempDir()
 	}
 	return store.Salvage(cfg, raft, next)
 }
 
-// markPending precedes the move of the raft files into dir. The agent's user may look for the mark.
-func markPending(root *os.Root, dir string, next recovery.Baseline) error {
+// MarkPending precedes the move of the raft files into dir. The agent's user may look for the mark.
+func MarkPending(root *os.Root, dir string, next recovery.Baseline) error {
 	text, _ := json.Marshal(pendingExport{pendingVersion, next}) // strings and numbers
 	return errors.Join(root.MkdirAll(dir, 0o700), root.Chmod(dir, 0o711), hostfs.Self.Create(root, path.Join(dir, recovery.PendingFile), text))
 }
@@ -102,20 +111,20 @@ func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 	return pending.Baseline, cmp.Or(err, format.Check(recovery.PendingFile, pending.Version, pendingVersion))
 }
 
-// salvage exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
+// Finish exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
 // It warns of each failure, but returns only a lack of space: corrupt files would fail every later run too.
-func (h *host) salvage() (failed error) {
-	root, err := os.OpenRoot(h.dataDir)
+func (e Exporter) Finish() (failed error) {
+	root, err := os.OpenRoot(e.DataDir)
 	if err != nil { // then nothing was moved
 		return nil
 	}
 	defer func() { _ = root.Close() }()
 	marks, _ := fs.Glob(root.FS(), "before-*/"+recovery.PendingFile) // the pattern is valid
 	for _, mark := range marks {
-		if err := h.export(root, path.Dir(mark)); err != nil {
+		if err := e.export(root, path.Dir(mark)); err != nil {
 			_ = root.Chtimes(mark, time.Time{}, time.Now().Add(-recovery.ExportTime)) // else doctor reports it later
-			h.say("Warning: this server's former data in %s is not exported: %v. %s",
-				filepath.Join(h.dataDir, path.Dir(mark)), err, problems.ExportRemedy)
+			e.Say("Warning: this server's former data in %s is not exported: %v. %s",
+				filepath.Join(e.DataDir, path.Dir(mark)), err, problems.ExportRemedy)
 			if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 				failed = fmt.Errorf("this host is set up, but its former data is not exported: %w", err)
 			}
@@ -126,7 +135,7 @@ func (h *host) salvage() (failed error) {
 	return failed
 }
 
-func (h *host) export(root *os.Root, dir string) error {
+func (e Exporter) export(root *os.Root, dir string) error {
 	if _, err := root.Stat(path.Join(dir, datadir.Raft.Name)); errors.Is(err, fs.ErrNotExist) { // killed before the move
 		return nil
 	}
@@ -134,18 +143,18 @@ func (h *host) export(root *os.Root, dir string) error {
 	if err != nil {
 		return err
 	}
-	saved, err := h.readRaft(root, dir, next)
+	saved, err := e.readRaft(root, dir, next)
 	if err != nil {
 		return err
 	}
-	if socket := filepath.Join(h.dataDir, enroll.CLISocket); len(saved.Report) > 0 {
+	if socket := filepath.Join(e.DataDir, enroll.CLISocket); len(saved.Report) > 0 {
 		saved.Files[recovery.ReportFile] = fmt.Appendf(nil, script, plain.Shell(socket), strings.Join(saved.Report, "\n"))
 	}
 	if len(saved.Writes) > 0 {
-		h.say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
+		e.Say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
 	}
 	if next.Since > 0 && (next.Rows == nil || lacksNames(next)) {
-		h.say("Warning: the two sides could not be compared in full. Tokens and other data that only this side has deleted are back.")
+		e.Say("Warning: the two sides could not be compared in full. Tokens and other data that only this side has deleted are back.")
 	}
 	for _, file := range exports {
 		if content := saved.Files[file.name]; content != nil {
@@ -155,13 +164,13 @@ func (h *host) export(root *os.Root, dir string) error {
 				_ = root.Remove(name) // it is incomplete
 				return err
 			}
-			shown := filepath.Join(h.dataDir, name)
-			if file.name == recovery.ReportFile && h.owner.UID != hostfs.Self.UID {
+			shown := filepath.Join(e.DataDir, name)
+			if file.name == recovery.ReportFile && e.Owner.UID != hostfs.Self.UID {
 				if shown, err = copyReport(content); err != nil {
 					return err
 				}
 			}
-			h.say("%s%s", file.intro, plain.Shell(shown))
+			e.Say("%s%s", file.intro, plain.Shell(shown))
 		}
 	}
 	return nil

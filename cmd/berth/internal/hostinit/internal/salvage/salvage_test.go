@@ -1,4 +1,4 @@
-package hostinit
+package salvage
 
 import (
 	"errors"
