@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
@@ -123,8 +124,8 @@ func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
 	if err != nil {
 		return err
 	}
-	if inUse(h.dataDir) {
-		return errInUse
+	if datamove.InUse(h.dataDir) {
+		return datamove.ErrInUse
 	}
 	if err := h.readState(ctx); err != nil {
 		return err
@@ -171,7 +172,7 @@ func clusterComment(t jointoken.Token) string { return fmt.Sprintf("# Cluster %q
 // followToken moves the agent to the token's cluster if it has lost its own. An error says why it stays.
 func (h *host) followToken(ctx context.Context, token Tokens) error {
 	tokens, err := token()
-	if err != nil || strings.Contains(string(h.file), clusterComment(tokens[0])) || inUse(h.dataDir) {
+	if err != nil || strings.Contains(string(h.file), clusterComment(tokens[0])) || datamove.InUse(h.dataDir) {
 		return nil
 	}
 	if err := h.readState(ctx); err != nil {

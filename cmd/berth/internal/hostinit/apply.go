@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
@@ -24,12 +25,12 @@ const leaveLimit = 25 * time.Second
 // plan is what a run changes, and what the agent is to be afterwards.
 type plan struct {
 	file    conffile.Text
-	cfg     *options.Config // with file
-	data    *dataChange     // nil: none
-	cluster string          // ID that the agent must have; "": any
-	history string          // the same, with the part that a recovery changes
-	enters  bool            // the host is new to that cluster, and leaves it after a failure
-	founds  bool            // the host's server starts a new cluster
+	cfg     *options.Config  // with file
+	data    *datamove.Change // nil: none
+	cluster string           // ID that the agent must have; "": any
+	history string           // the same, with the part that a recovery changes
+	enters  bool             // the host is new to that cluster, and leaves it after a failure
+	founds  bool             // the host's server starts a new cluster
 
 	federation *federation // nil: the host has not asked for a further datacenter
 
@@ -60,7 +61,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	case h.inForce(p):
 		h.say("There is nothing to change.")
 		return running, h.await(ctx, p)
-	case h.service == nil && h.running && p.data != nil && !p.data.harmless:
+	case h.service == nil && h.running && p.data != nil && !p.data.Harmless:
 		return Result{}, errNoUnit
 	case h.DryRun:
 		h.show(p)
@@ -72,8 +73,8 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	if err := t.run(ctx); err != nil {
 		return Result{}, t.rollBack(ctx, err)
 	}
-	if p.data != nil && p.data.clean {
-		if kept := p.data.keep(h.dataDir); kept != "" && h.hadSecrets() && p.data.next == nil {
+	if p.data != nil && p.data.Clean {
+		if kept := p.data.Keep(h.dataDir); kept != "" && h.hadSecrets() && p.data.Next == nil {
 			h.say("This host was a berth server before, and its old data is now in %s. "+
 				"That directory may contain keys and tokens: delete it unless you need those.", kept)
 		}
@@ -144,7 +145,7 @@ func (t *transaction) run(ctx context.Context) error {
 	}
 	change := func(*os.Root) error { return nil }
 	if t.data != nil {
-		change = func(root *os.Root) error { return t.data.apply(root, t.owner) }
+		change = func(root *os.Root) error { return t.data.Apply(root, t.owner) }
 	}
 	switch {
 	case t.service == nil && t.running:
@@ -156,11 +157,11 @@ func (t *transaction) run(ctx context.Context) error {
 	case t.service == nil:
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		return whenUnused(ctx, t.dataDir, change)
+		return datamove.WhenUnused(ctx, t.dataDir, change)
 	}
 	t.step("Restarting %s", t.service)
 	t.restarted = true
-	if err := t.restartAround(ctx, change); err != nil {
+	if err := datamove.RestartAround(ctx, t.service, t.dataDir, change); err != nil {
 		return err
 	}
 	return t.await(ctx, t.plan)
@@ -200,10 +201,10 @@ func (t *transaction) writeFiles() error {
 // agents: the former one would use it up, and the new one would take its removal for the success of this command.
 func (p *plan) allowNewCluster() {
 	if p.data == nil {
-		p.data = new(dataChange)
+		p.data = new(datamove.Change)
 	}
-	p.data.patterns = append(slices.Clone(p.data.patterns), enroll.NewClusterFile)
-	p.data.add(enroll.NewClusterFile, nil)
+	p.data.Patterns = append(slices.Clone(p.data.Patterns), enroll.NewClusterFile)
+	p.data.Add(enroll.NewClusterFile, nil)
 }
 
 // checkOverrides finds files that sort after that of init and take its settings back.
@@ -287,13 +288,13 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 
 // restoreAgent follows the return of the former configuration.
 func (t *transaction) restoreAgent(ctx context.Context) error {
-	undone := t.data == nil || t.data.aside == ""
+	undone := t.data == nil || t.data.Aside == ""
 	undo := func(root *os.Root) error {
 		if undone {
 			return nil
 		}
 		undone = true
-		return t.data.undo(root)
+		return t.data.Undo(root)
 	}
 	limit := time.Second
 	// Without a leave, the cluster would wait for this host for days, or count it for its quorum.
@@ -303,8 +304,8 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if !undone {
 		stopping, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		err := whenUnused(stopping, t.dataDir, undo)
-		if err != nil && !(t.restarted && errors.Is(err, errInUse)) {
+		err := datamove.WhenUnused(stopping, t.dataDir, undo)
+		if err != nil && !(t.restarted && errors.Is(err, datamove.ErrInUse)) {
 			return err
 		}
 	}
@@ -314,7 +315,7 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if _, err := os.Stat(t.dataDir); err != nil {
 		return t.service.Do(ctx, "stop")
 	}
-	err := t.restartAround(ctx, undo)
+	err := datamove.RestartAround(ctx, t.service, t.dataDir, undo)
 	if !t.running && undone {
 		return t.service.Do(ctx, "stop")
 	}

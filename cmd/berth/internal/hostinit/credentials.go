@@ -90,7 +90,7 @@ func (t *transaction) stageFiles(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		t.data.add(entry.Name(), content)
+		t.data.Add(entry.Name(), content)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"berth"
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/internal/datadir"
 	"berth/internal/host/sidecar"
@@ -92,7 +93,7 @@ func (h *host) planFirst() (p *plan, err error) {
 		return nil, err
 	}
 	if p.data == nil && h.hasLeft() {
-		p.data = &dataChange{patterns: []string{datadir.Left.Name}}
+		p.data = &datamove.Change{Patterns: []string{datadir.Left.Name}}
 	}
 	p.file, p.cfg, err = h.withAddress(h.withBackups(p.file, true), netip.Addr{})
 	p.founds = err == nil && p.cfg.Store.BootstrapExpect == 1 && !s.Voter && s.Peers == 0
@@ -123,13 +124,13 @@ func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
 	case former: // it must not meet its old cluster again
 		given, _ := h.cfg.UserSetting("encrypt")
 		key, byKey = "", given != "" || hasOwnCertificates(h.cfg)
-		p.data = &dataChange{patterns: membership}
+		p.data = &datamove.Change{Patterns: datamove.Membership}
 	case certified:
 		if err := h.keepsDatacenter(); err != nil {
 			return err
 		}
 	case h.keyringKey() == "", h.lostCredentials(): // after a failure the new key must not stay
-		p.data = &dataChange{patterns: admission, harmless: true}
+		p.data = &datamove.Change{Patterns: datamove.Admission, Harmless: true}
 	}
 	if err := h.checkStandalone(key, !certified); err != nil {
 		return err

@@ -25,7 +25,7 @@ func (h *host) forkedFrom(c enroll.Cluster) bool {
 // planExport has a server's data compared with that of the token's side.
 func (h *host) planExport(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster) {
 	if p.enters && h.forkedFrom(c) && h.hasRaft() {
-		p.data.next = &recovery.Baseline{Since: clusterid.Parted(h.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
+		p.data.Next = &recovery.Baseline{Since: clusterid.Parted(h.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
 	}
 }
 
@@ -64,13 +64,13 @@ func (h *host) bindTo(p *plan, c enroll.Cluster) {
 	if p.history = c.History; !h.Server || c.History == "" {
 		return
 	}
-	p.data.patterns = append(slices.Clone(p.data.patterns), datadir.ClusterID.Name+"*")
+	p.data.Patterns = append(slices.Clone(p.data.Patterns), datadir.ClusterID.Name+"*")
 	p.stage = func(dir string) error { return datadir.ClusterID.In(dir).Save(c.History + "\n") }
 }
 
 // agreeToSwitch says what a server gives up, and asks if the other side lacks any of it.
 func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
-	if p.data == nil || p.data.next == nil {
+	if p.data == nil || p.data.Next == nil {
 		return nil
 	}
 	h.say("A recovery has parted this server's cluster from that of the token, %s.",
@@ -78,7 +78,7 @@ func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
 	if len(h.status.Datacenters) > 0 && h.status.Cluster != p.cluster {
 		h.say("The token's cluster is not federated with %s.", problems.Names(h.status.Datacenters))
 	}
-	if !h.exporter().Announce(ctx, *p.data.next, "the token's cluster") || h.DryRun || h.Agree == nil {
+	if !h.exporter().Announce(ctx, *p.data.Next, "the token's cluster") || h.DryRun || h.Agree == nil {
 		return nil
 	}
 	return h.Agree()

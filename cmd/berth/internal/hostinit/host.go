@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/cmd/berth/internal/hostinit/internal/salvage"
@@ -178,7 +179,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 		if client.HasStatus(err, http.StatusNotFound) {
 			return localagent.ErrOlder
 		}
-		if !inUse(h.dataDir) && (h.service == nil || !h.service.Active(ctx) || h.mayReplaceData && h.service.KeepsFailing(ctx)) {
+		if !datamove.InUse(h.dataDir) && (h.service == nil || !h.service.Active(ctx) || h.mayReplaceData && h.service.KeepsFailing(ctx)) {
 			break
 		}
 		if time.Now().After(end) {

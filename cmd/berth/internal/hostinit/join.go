@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/internal/host/sockets"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
@@ -228,9 +229,9 @@ func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c e
 		h.say("Warning: the clocks of this host and of the cluster differ by %v, so tokens expire "+
 			"at different times: set up NTP.", skew.Round(time.Second))
 	}
-	p.data = &dataChange{patterns: admission, keys: c.Keys}
+	p.data = &datamove.Change{Patterns: datamove.Admission, Keys: c.Keys}
 	if p.enters {
-		p.data.patterns = membership
+		p.data.Patterns = datamove.Membership
 	}
 	if c.Founding == nil && (h.Server || h.forkedFrom(c)) {
 		h.bindTo(p, c)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/internal/backoff"
 	"berth/internal/client"
@@ -82,7 +83,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 func (r Recovered) End() { _ = os.Remove(r.mark) } // else the next run does
 
 // HasAgent reports whether an agent runs with a data directory.
-func HasAgent(dataDir string) bool { return dataDir != "" && inUse(datadir.Current(dataDir)) }
+func HasAgent(dataDir string) bool { return dataDir != "" && datamove.InUse(datadir.Current(dataDir)) }
 
 func openToRecover(ctx context.Context, o RecoverOptions) (h *host, release func(), err error) {
 	if o.DataDir == "" {
@@ -194,8 +195,8 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 	if r.isForeign() {
 		r.say("The backup is of another cluster than this host: %s.", r.bothClusters())
 	}
-	if p != nil && p.data.next != nil {
-		r.exporter().Announce(ctx, *p.data.next, "the recovered cluster")
+	if p != nil && p.data.Next != nil {
+		r.exporter().Announce(ctx, *p.data.Next, "the recovered cluster")
 	}
 	if err := r.Agree(); err != nil {
 		return err

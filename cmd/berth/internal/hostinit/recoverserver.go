@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/internal/datadir"
 	"berth/internal/datadir/backupfile"
 	"berth/internal/join/clusterid"
@@ -157,9 +158,9 @@ func (r *recoverer) planServer() (p *plan, err error) {
 	if r.service == nil && r.running {
 		return nil, errNoUnit
 	}
-	p = &plan{data: &dataChange{patterns: membership, prefix: recovery.KeptPrefix}}
+	p = &plan{data: &datamove.Change{Patterns: datamove.Membership, Prefix: recovery.KeptPrefix}}
 	keep := func(name string) {
-		p.data.patterns = slices.DeleteFunc(slices.Clone(p.data.patterns), func(s string) bool { return strings.HasPrefix(s, name) })
+		p.data.Patterns = slices.DeleteFunc(slices.Clone(p.data.Patterns), func(s string) bool { return strings.HasPrefix(s, name) })
 	}
 	if r.backup == nil || r.inBackup() { // the other hosts know it by its node ID
 		keep(datadir.NodeID.Name)
@@ -169,9 +170,9 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		keep(datadir.Peers.Name)
 	}
 	if r.hasRaft() && !r.isUnused() {
-		p.data.next = &recovery.Baseline{Rows: recovery.Inventory{}}
+		p.data.Next = &recovery.Baseline{Rows: recovery.Inventory{}}
 		if b := r.backup; b != nil {
-			p.data.next = &recovery.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
+			p.data.Next = &recovery.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
 		}
 	}
 	p.file = r.withRole(r.file, true, 1).Without("retry_join").Without("retry_join_wan")
@@ -231,8 +232,8 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 		p.cluster, err = start.Stage(dir)
 		return err
 	}
-	p.data.patterns = append(slices.Clone(p.data.patterns), datadir.Recovering.Name)
-	p.data.add(datadir.Recovering.Name, nil)
+	p.data.Patterns = append(slices.Clone(p.data.Patterns), datadir.Recovering.Name)
+	p.data.Add(datadir.Recovering.Name, nil)
 	// This mark precedes the new configuration, with which the former files may not start.
 	if err := r.mark(datadir.RecoveryBegun); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -242,7 +243,7 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
-	if kept := filepath.Join(r.dataDir, p.data.aside); exists(kept) {
+	if kept := filepath.Join(r.dataDir, p.data.Aside); exists(kept) {
 		r.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
 	}
 	r.status.Peers = 0

@@ -1,0 +1,127 @@
+// Package datamove moves files of the data directory aside and puts others in their place, between two agents, and undoes that.
+package datamove
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
+	"berth/cmd/berth/internal/hostinit/internal/salvage"
+	"berth/internal/datadir"
+	"berth/internal/join/recovery"
+)
+
+// Patterns of files in the data directory. The services of this host are not among them.
+var (
+	Admission  = []string{"serf/*.keyring*", datadir.Credentials.Name + "*", datadir.Certified.Name, datadir.Left.Name}
+	Membership = datadir.Membership()
+)
+
+// Change moves files of the data directory aside, and gives the agent the cluster's keys.
+// The agent's user can write there, so all access goes through an os.Root.
+type Change struct {
+	Patterns []string
+	Keys     []string
+	files    map[string][]byte // to create; patterns cover their names
+	Prefix   string            // of the directory for the former files; "": that of init
+	Harmless bool              // a running agent is not disturbed by it
+
+	Next *recovery.Baseline // the next cluster, if it does not continue this host's raft log
+
+	Aside string   // directory of the former files
+	moved []string // their names
+	Clean bool     // all are aside, so whatever matches the patterns is new
+}
+
+func (c *Change) Add(name string, content []byte) {
+	if c.files == nil {
+		c.files = map[string][]byte{}
+	}
+	c.files[name] = content
+}
+
+func (c *Change) matches(root *os.Root) (names []string) {
+	for _, pattern := range c.Patterns {
+		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
+		names = append(names, found...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+func (c *Change) Apply(root *os.Root, o hostfs.Owner) error {
+	c.Aside = cmp.Or(c.Prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
+	if c.Next != nil {
+		if err := salvage.MarkPending(root, c.Aside, *c.Next); err != nil {
+			return err
+		}
+	}
+	for _, name := range c.matches(root) {
+		if err := root.MkdirAll(path.Join(c.Aside, path.Dir(name)), 0o700); err != nil {
+			return err
+		}
+		if err := root.Rename(name, path.Join(c.Aside, name)); err != nil {
+			return err
+		}
+		c.moved = append(c.moved, name)
+	}
+	c.Clean = true
+	// By name, a backup comes after the credentials and the cluster ID with which it must start.
+	for _, name := range slices.Sorted(maps.Keys(c.files)) {
+		if err := o.Create(root, name, c.files[name]); err != nil {
+			return err
+		}
+	}
+	if len(c.Keys) < 2 { // the option encrypt gives a single key
+		return nil
+	}
+	// A rotation is under way. With the primary key alone the agent would miss the next one.
+	text, _ := json.Marshal(c.Keys) // strings
+	errs := []error{root.MkdirAll("serf", 0o700)}
+	for _, name := range []string{datadir.LANKeyring.Name, datadir.WANKeyring.Name, "serf"} {
+		if name != "serf" {
+			errs = append(errs, root.WriteFile(name, text, 0o600))
+		}
+		if os.Geteuid() == 0 {
+			errs = append(errs, root.Lchown(name, o.UID, o.GID))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Change) Undo(root *os.Root) error {
+	var errs []error
+	if c.Clean {
+		for _, name := range c.matches(root) {
+			errs = append(errs, root.RemoveAll(name))
+		}
+	}
+	for _, name := range c.moved {
+		errs = append(errs, root.Rename(path.Join(c.Aside, name), name))
+	}
+	if err := errors.Join(errs...); err != nil || c.Aside == "" {
+		return err
+	}
+	return root.RemoveAll(c.Aside)
+}
+
+// Keep ends the change. Of the former files only a raft log is worth keeping; kept is its place.
+func (c *Change) Keep(dataDir string) (kept string) {
+	root, err := os.OpenRoot(dataDir)
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = root.Close() }()
+	if _, err := root.Stat(path.Join(c.Aside, "raft")); err == nil {
+		return filepath.Join(dataDir, c.Aside)
+	}
+	_ = root.RemoveAll(c.Aside) // they do no harm
+	return ""
+}
