@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/portcheck"
 	"berth/daemon/options"
+	"berth/internal/datadir/lastaddr"
 	"berth/internal/host/sockets"
 )
-
-const advertiseRemedy = "name the one that other hosts reach with -advertise ADDR"
 
 // parseAdvertise reads an IP address, or the name of an interface. It returns the zero address
 // for "".
@@ -74,13 +74,24 @@ func (h *host) withAddress(f conffile.Text, routed netip.Addr) (conffile.Text, *
 	switch {
 	case err != nil:
 		const ofAgent = "set bind_addr or advertise_addr to the one that other hosts reach"
-		return f, nil, errors.New(strings.ReplaceAll(err.Error(), ofAgent, advertiseRemedy))
+		return f, nil, errors.New(strings.ReplaceAll(err.Error(), ofAgent, portcheck.AdvertiseRemedy))
 	case cfg.Addrs.Advertise.IsLoopback() && !routed.IsLoopback():
 		return f, nil, fmt.Errorf("the configuration has the address %s, which only this host "+
-			"reaches: %s", cfg.Addrs.Advertise, advertiseRemedy)
+			"reaches: %s", cfg.Addrs.Advertise, portcheck.AdvertiseRemedy)
 	case !sockets.IsHost(cfg.Addrs.Advertise):
 		h.say("Warning: %s is no address of this host. That works only if NAT forwards berth's ports.",
 			cfg.Addrs.Advertise)
 	}
 	return f, cfg, nil
+}
+
+// shouldBind reports whether the agent is to listen only on its advertised address. That pins the address, so it needs the
+// user's choice, or a VPN's address, which DHCP does not change. A repeated run without -advertise closes no port.
+func (h *host) shouldBind(cfg *options.Config) bool {
+	iface, _ := cfg.AdvertisedOn() // unknown: not a tunnel
+	if lastaddr.IsTunnel(iface) {
+		return portcheck.CanBindAdvertised(cfg) && (h.Advertise != "" || h.file == "")
+	}
+	_, exposed := portcheck.ExposedOn(cfg)
+	return exposed && h.Advertise != ""
 }

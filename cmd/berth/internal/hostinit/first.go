@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/internal/portcheck"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/internal/datadir"
 	"berth/internal/host/sidecar"
@@ -33,7 +34,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	if !h.running {
-		if err := checkFree(p.cfg); err != nil {
+		if err := portcheck.Free(p.cfg); err != nil {
 			return Result{}, err
 		}
 	}
@@ -44,10 +45,10 @@ func First(ctx context.Context, o Options) (Result, error) {
 		h.sayHowToStart("Then run `berth init` again: it prints the line for other hosts.")
 	default:
 		h.say("%s is a server of a secured cluster, at %s. Other hosts must reach %s.",
-			p.cfg.Node.Name, p.cfg.Addrs.Advertise, describe(listeners(p.cfg)))
+			p.cfg.Node.Name, p.cfg.Addrs.Advertise, portcheck.Needed(p.cfg))
 		h.noteBackups(p)
-		h.noteFirewall(ctx, p.cfg)
-		h.noteExposure(p.cfg)
+		h.ports().NoteFirewall(ctx, p.cfg)
+		h.ports().NoteExposure(p.cfg)
 	}
 	result.Invites = true
 	return result, err

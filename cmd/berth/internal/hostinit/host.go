@@ -21,6 +21,7 @@ import (
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
+	"berth/cmd/berth/internal/hostinit/internal/portcheck"
 	"berth/cmd/berth/internal/hostinit/internal/salvage"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/daemon/options"
@@ -236,4 +237,12 @@ func (h *host) exporter() salvage.Exporter {
 		e.Admin = h.agent.Admin
 	}
 	return e
+}
+
+func (h *host) ports() portcheck.Checker {
+	k := portcheck.Checker{Programs: programs, Say: h.say, Step: h.step}
+	if h.running {
+		k.Running = h.cfg
+	}
+	return k
 }

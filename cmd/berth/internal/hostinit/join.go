@@ -54,8 +54,8 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	case p.federation != nil:
 		h.finishDatacenter(p)
 		h.noteBackups(p)
-		h.noteFirewall(ctx, p.cfg)
-		h.noteExposure(p.cfg)
+		h.ports().NoteFirewall(ctx, p.cfg)
+		h.ports().NoteExposure(p.cfg)
 	default:
 		role := "client"
 		if h.Server {
@@ -66,7 +66,7 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 		}
 		h.say("%s is a %s of the cluster, at %s, and its agent resolves the cluster's names.",
 			p.cfg.Node.Name, role, p.cfg.Addrs.Advertise)
-		h.noteExposure(p.cfg)
+		h.ports().NoteExposure(p.cfg)
 	}
 	return result, cmp.Or(err, unexported)
 }
@@ -246,7 +246,7 @@ func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c e
 	if c.HostCertificates {
 		h.planCertificate(p, t, c)
 	}
-	return h.checkPorts(ctx, t, c, p.cfg)
+	return h.ports().Check(ctx, t, c, p.cfg)
 }
 
 func (h *host) withCluster(p *plan, c enroll.Cluster) conffile.Text {

@@ -16,6 +16,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/internal/portcheck"
 	"berth/internal/datadir"
 	"berth/internal/datadir/backupfile"
 	"berth/internal/join/clusterid"
@@ -185,7 +186,7 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		return nil, err
 	}
 	if p.file, p.cfg, err = r.withAddress(p.file, netip.Addr{}); err == nil && !r.running {
-		err = checkFree(p.cfg)
+		err = portcheck.Free(p.cfg)
 	}
 	return p, err
 }

@@ -1,4 +1,6 @@
-package hostinit
+// Package portcheck tries the ports between this host and the servers before anything is changed, and advises on firewalls
+// and on public addresses.
+package portcheck
 
 import (
 	"bytes"
@@ -17,6 +19,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/host/hostdns/install"
+	"berth/internal/host/runner"
 	"berth/internal/host/sockets"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
@@ -26,6 +29,16 @@ import (
 )
 
 const datagramWait = 2 * time.Second
+
+// AdvertiseRemedy ends an error about this host's address.
+const AdvertiseRemedy = "name the one that other hosts reach with -advertise ADDR"
+
+// Checker checks the ports of a planned configuration.
+type Checker struct {
+	Running   *options.Config                  // of the agent that runs now; nil: none
+	Programs  runner.Runner                    // lists the firewall's rules
+	Say, Step func(format string, args ...any) // print a line, and a detail
+}
 
 // port is one that agents use between each other.
 type port struct {
@@ -46,6 +59,9 @@ func describe(ports []port) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// Needed names the ports at which the other hosts of its datacenter must reach an agent.
+func Needed(cfg *options.Config) string { return describe(listeners(cfg)) }
 
 // listeners are the ports that an agent opens for the others.
 func listeners(cfg *options.Config) (ports []port) {
@@ -80,14 +96,14 @@ func (p port) listen() (c io.Closer, err error) {
 	return c, nil
 }
 
-// checkFree names a program that has one of the agent's ports.
-func checkFree(cfg *options.Config) error {
+// Free names a program that has one of the agent's ports.
+func Free(cfg *options.Config) error {
 	for _, p := range listeners(cfg) {
 		c, err := p.listen()
 		if err != nil {
 			return err
 		}
-		c.Close()
+		_ = c.Close()
 	}
 	return nil
 }
@@ -103,13 +119,13 @@ type inbox struct {
 
 // openInbox listens on the agent's ports. Where the running agent does that itself, a raw socket
 // gets copies of the datagrams that pass the firewall, so that the agent need not be stopped.
-func (h *host) openInbox(ports []port, advertise netip.Addr) (*inbox, error) {
+func (k Checker) openInbox(ports []port, advertise netip.Addr) (*inbox, error) {
 	in := new(inbox)
 	for _, p := range ports {
 		c, err := p.listen()
 		switch {
 		case err == nil:
-		case !h.running || !slices.ContainsFunc(listeners(h.cfg), p.same):
+		case k.Running == nil || !slices.ContainsFunc(listeners(k.Running), p.same):
 			in.close()
 			return nil, err
 		case p.network == "tcp":
@@ -159,7 +175,7 @@ func (in *inbox) gets(datagram []byte) bool {
 
 func (in *inbox) close() {
 	for _, c := range in.sockets {
-		c.Close()
+		_ = c.Close()
 	}
 	in.readers.Wait()
 }
@@ -183,8 +199,8 @@ type portCheck struct {
 	inbox   *inbox
 }
 
-// checkPorts tries TCP and UDP, in both directions, with every living server.
-func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Cluster,
+// Check tries TCP and UDP, in both directions, with every living server.
+func (k Checker) Check(ctx context.Context, t jointoken.Token, c enroll.Cluster,
 	cfg *options.Config) (err error) {
 	check := portCheck{token: t, cluster: c, addr: cfg.Addrs.Advertise, cfg: cfg, own: listeners(cfg)}
 	servers := slices.DeleteFunc(slices.Clone(c.Servers), func(s enroll.Server) bool { return s.Name == cfg.Node.Name })
@@ -192,15 +208,15 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 		servers, check.addr = c.Founding.Servers, cfg.Addrs.AdvertiseWAN
 		check.own = betweenDatacenters(uint16(cfg.Ports.Server), uint16(cfg.Ports.SerfWAN), cfg.Store.Net)
 	}
-	if check.inbox, err = h.openInbox(listeners(cfg), check.addr); err != nil {
+	if check.inbox, err = k.openInbox(listeners(cfg), check.addr); err != nil {
 		return err
 	}
 	defer check.inbox.close()
 	for _, p := range check.inbox.blind {
-		h.say("Warning: %s of this host is not checked, since the agent has it.", p)
+		k.Say("Warning: %s of this host is not checked, since the agent has it.", p)
 	}
 	// A running agent that is bound to another address cannot accept the servers' connections.
-	if bind := h.cfg.Addrs.Bind; h.running && !bind.IsUnspecified() && bind != cfg.Addrs.Bind {
+	if now := k.Running; now != nil && !now.Addrs.Bind.IsUnspecified() && now.Addrs.Bind != cfg.Addrs.Bind {
 		check.own = slices.DeleteFunc(check.own, func(p port) bool { return p.network == "tcp" })
 	}
 	var links []*link
@@ -216,12 +232,12 @@ func (h *host) checkPorts(ctx context.Context, t jointoken.Token, c enroll.Clust
 	if checks.Wait(); ctx.Err() != nil {
 		return ctx.Err()
 	}
-	err = h.report(links, check.addr)
+	err = k.report(links, check.addr)
 	if err == nil && !slices.ContainsFunc(links, func(l *link) bool { return l.unasked == nil }) {
-		h.noteFirewall(ctx, cfg)
+		k.NoteFirewall(ctx, cfg)
 	}
 	if err != nil && slices.ContainsFunc(links, func(l *link) bool { return len(l.inbound) > 0 }) {
-		if rules := firewallRules(ctx, cfg); rules != "" {
+		if rules := k.firewallRules(ctx, cfg); rules != "" {
 			if more := install.ContainerRules(ctx, cfg.Addrs.Advertise); more != "" {
 				rules += "\nThis host's containers need rules too:" + more
 			}
@@ -277,12 +293,12 @@ func (c *portCheck) inbound(ctx context.Context, l *link) {
 	})
 }
 
-func (h *host) report(links []*link, own netip.Addr) error {
+func (k Checker) report(links []*link, own netip.Addr) error {
 	var faults, checked []string
 	for _, l := range links {
 		server := fmt.Sprintf("%s (%s)", l.server.Name, l.server.Addr.Addr())
 		if l.down && slices.ContainsFunc(links, func(other *link) bool { return !other.down }) {
-			h.say("Warning: server %s does not respond on any port. If it is up, check the firewalls.",
+			k.Say("Warning: server %s does not respond on any port. If it is up, check the firewalls.",
 				server)
 			continue
 		}
@@ -293,17 +309,17 @@ func (h *host) report(links []*link, own netip.Addr) error {
 		if closed := describe(l.inbound); closed != "" {
 			faults = append(faults, fmt.Sprintf("%s cannot reach %s of this host (%s): "+
 				"allow that in the firewall here and on the way; if the address is wrong, %s",
-				server, closed, own, advertiseRemedy))
+				server, closed, own, AdvertiseRemedy))
 		}
 		for _, p := range slices.Concat(l.outbound, l.inbound) {
 			if p.wan {
-				h.say("Warning: %s is closed between this host and %s. A second datacenter needs it.",
+				k.Say("Warning: %s is closed between this host and %s. A second datacenter needs it.",
 					p, server)
 				break
 			}
 		}
 		if l.unasked != nil {
-			h.say("Warning: %s has not checked this host's ports; it may run an older berth, or be restarting.", server)
+			k.Say("Warning: %s has not checked this host's ports; it may run an older berth, or be restarting.", server)
 		} else {
 			checked = append(checked, l.server.Name)
 		}
@@ -312,7 +328,7 @@ func (h *host) report(links []*link, own netip.Addr) error {
 		return errors.New("ports are closed, and nothing was changed:\n  " + strings.Join(faults, "\n  "))
 	}
 	if len(checked) > 0 {
-		h.step("TCP and UDP pass in both directions between this host and %s.", problems.Names(checked))
+		k.Step("TCP and UDP pass in both directions between this host and %s.", problems.Names(checked))
 	}
 	return nil
 }
