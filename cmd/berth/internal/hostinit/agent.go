@@ -75,7 +75,7 @@ func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Write
 	case cfg.Dev, token == nil && !enrolled(cfg.Node.DataDir):
 		return nil
 	}
-	h := &host{Options: Options{Out: out, Server: cfg.Store.Server}, sources: *src}
+	h := &host{Options: Options{Out: out, Server: cfg.Store.Server}, settings: settings{sources: *src}}
 	if err := h.readConfig(); err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func (h *host) withBackups(f conffile.Text, server bool) conffile.Text {
 }
 
 // choseBackups reports whether backup.directory is set already, perhaps to nothing.
-func (h *host) choseBackups() bool { return slices.Contains(h.set, backupKey) }
+func (s *settings) choseBackups() bool { return slices.Contains(s.set, backupKey) }
 
 // backupsInData is for an agent that enrols itself, as in a container, where nothing else persists. It is also the last
 // resort on a host.
@@ -56,9 +56,9 @@ func (h *host) mayWrite(dir string) bool {
 }
 
 // backupDir is where the agent will save its backups, or "".
-func (h *host) backupDir(p *plan) string {
-	if h.choseBackups() && h.cfg.Store.Server && p.cfg.Store.Server { // the plan may have init's value, which yields
-		return h.cfg.Backup.Directory
+func (s *settings) backupDir(p *plan) string {
+	if s.choseBackups() && s.cfg.Store.Server && p.cfg.Store.Server { // the plan may have init's value, which yields
+		return s.cfg.Backup.Directory
 	}
 	return p.cfg.Backup.Directory
 }
@@ -77,4 +77,12 @@ func (h *host) noteBackups(p *plan) {
 	if dir := h.backupDir(p); dir != "" && h.status.Peers == 0 {
 		h.say("This is the only server: copy its backups in %s off the host.", dir)
 	}
+}
+
+// withRole makes the agent a server, with backups, or a client. A server that expects one starts a cluster.
+func (h *host) withRole(f conffile.Text, server bool, expect int) conffile.Text {
+	if h.cfg.Cluster.Bootstrap {
+		f = f.With("bootstrap", false)
+	}
+	return h.withBackups(f.With("server", server).With("bootstrap_expect", expect), server)
 }

@@ -7,27 +7,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"berth"
 	"berth/internal/join/enroll"
 	"berth/store/gossip"
 )
 
-// contradiction returns an error if the user has set a key to another value than init is about to write.
-func (h *host) contradiction(key, want, because string) error {
-	value, source := h.cfg.UserSetting(key)
-	if value == "" || strings.EqualFold(strings.Trim(value, "."), strings.Trim(want, ".")) {
-		return nil
-	}
-	return fmt.Errorf("%s sets %s to %s, but %s %s: remove that setting", source, key, value, because, want)
-}
-
 // checkSettings refuses a configuration that contradicts the cluster, which init would override silently.
 func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
 	const has = "the cluster has"
 	errs := []error{
-		h.checkDatacenter(c.Datacenter),
+		h.checkDatacenter(h.Datacenter, c.Datacenter),
 		h.contradiction("primary_datacenter", c.PrimaryDatacenter, has),
 		h.contradiction("domain", c.Domain, has),
 	}
@@ -58,23 +48,6 @@ func (h *host) noteRole() {
 		h.say("Warning: %s sets server to true, but without -server this host joins as a client. "+
 			"For a server, repeat the command with -server and a token that admits servers.", source)
 	}
-}
-
-func (h *host) checkDatacenter(ofToken string) error {
-	if h.Datacenter != "" {
-		return h.contradiction("datacenter", h.Datacenter, "-datacenter is")
-	}
-	err := h.contradiction("datacenter", ofToken, "the join token is of")
-	if err == nil {
-		return nil
-	}
-	name, _ := h.cfg.UserSetting("datacenter")
-	flags := "-datacenter " + name
-	if h.confDir != ConfigDir {
-		flags = "-server -bootstrap-expect 1"
-	}
-	return fmt.Errorf("%w, or use a token from a server of %s. If this host is to be the first one there, add %s",
-		err, name, flags)
 }
 
 // checkStandalone keeps `berth init` from making a separate cluster of a host that is configured to federate.

@@ -137,7 +137,7 @@ func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
 		return err
 	}
 	if h.Datacenter != "" {
-		if err := h.checkDatacenter(""); err != nil {
+		if err := h.checkDatacenter(h.Datacenter, ""); err != nil {
 			return err
 		}
 		p.file = p.file.With("datacenter", h.Datacenter)

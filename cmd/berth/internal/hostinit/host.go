@@ -17,17 +17,14 @@ import (
 	"syscall"
 	"time"
 
-	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/cmd/berth/internal/hostinit/internal/portcheck"
 	"berth/cmd/berth/internal/hostinit/internal/salvage"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
-	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/client"
-	"berth/internal/config"
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/host/platform"
@@ -76,20 +73,16 @@ type Result struct {
 // host is this machine as it was found.
 type host struct {
 	Options
-	sources options.Sources    // of the agent
-	confDir string             // where the files of init go
+	settings
 	service supervisor.Service // nil: nothing here can start the agent
-	owner   hostfs.Owner
 
-	cfg     *options.Config // with made-up values where an agent would refuse to start
-	set     []string        // keys of cfg that differ from the defaults
-	dataDir string          // resolved
-	file    conffile.Text   // that init has written before; "": none
+	dataDir     string // resolved
+	owner       hostfs.Owner
+	credentials *hostcert.Credentials // nil: none
+
 	agent   localagent.Agent
 	running bool
 	status  enroll.Status
-
-	credentials *hostcert.Credentials // nil: none
 
 	enrollErr error // why a join goes on without the servers' response
 }
@@ -106,7 +99,7 @@ func open(ctx context.Context, o Options) (h *host, release func(), err error) {
 	if os.Geteuid() != 0 {
 		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
 	}
-	h = &host{Options: o, confDir: ConfigDir, service: supervisor.Find(ctx, programs)}
+	h = &host{Options: o, settings: settings{confDir: ConfigDir}, service: supervisor.Find(ctx, programs)}
 	if h.service != nil {
 		h.sources.Environ = h.service.Environ(ctx)
 		h.Server = h.Server || isServer(h.sources.Environ)
@@ -134,16 +127,8 @@ func open(ctx context.Context, o Options) (h *host, release func(), err error) {
 }
 
 func (h *host) readConfig() (err error) {
-	if h.cfg, err = h.sources.Validate(); err != nil {
-		return fmt.Errorf("the configuration has errors, correct them first: %w", err)
-	}
-	defaults, err := options.Validate(nil)
-	if err != nil {
+	if err := h.readSources(); err != nil {
 		return err
-	}
-	reload, restart := defaults.Changed(h.cfg)
-	if h.set = slices.Concat(reload, restart); !slices.Contains(h.set, "data_dir") {
-		h.cfg.Node.DataDir = DataDir
 	}
 	if h.dataDir, err = datadir.Resolve(h.cfg.Node.DataDir, h.cfg.Store.Server); err != nil {
 		return err
@@ -155,14 +140,6 @@ func (h *host) readConfig() (err error) {
 		return nil
 	}
 	return h.readFile()
-}
-
-func (h *host) readFile() error {
-	text, err := os.ReadFile(filepath.Join(h.confDir, FileName))
-	if h.file = conffile.Text(text); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }
 
 // readState asks the agent, or else reads its data.
@@ -205,15 +182,6 @@ func (h *host) readState(ctx context.Context) (err error) {
 		slices.Sort(h.status.Members)
 	}
 	return nil
-}
-
-// load returns the configuration that the agent would have with this file of init.
-func (h *host) load(file conffile.Text) (*options.Config, error) {
-	cfg, err := h.cfg.WithInitFile(string(file))
-	if problems := new(config.Error); errors.As(err, &problems) {
-		return nil, fmt.Errorf("the agent could not start with this configuration: %w", err)
-	}
-	return cfg, err
 }
 
 // isNew reports whether the host has neither a configuration nor data.

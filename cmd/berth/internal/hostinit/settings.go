@@ -1,10 +1,18 @@
 package hostinit
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/daemon/options"
+	"berth/internal/config"
 	"berth/internal/join/enroll"
 )
 
@@ -12,9 +20,51 @@ import (
 // package's berth.yaml, which stays as dpkg knows it.
 const FileName = enroll.ConfigFile
 
+// settings are the agent's configuration files as they were found.
+type settings struct {
+	sources options.Sources // of the agent
+	confDir string          // where the files of init go
+	cfg     *options.Config // with made-up values where an agent would refuse to start
+	set     []string        // keys of cfg that differ from the defaults
+	file    conffile.Text   // that init has written before; "": none
+}
+
+// readSources sets cfg and set.
+func (s *settings) readSources() (err error) {
+	if s.cfg, err = s.sources.Validate(); err != nil {
+		return fmt.Errorf("the configuration has errors, correct them first: %w", err)
+	}
+	defaults, err := options.Validate(nil)
+	if err != nil {
+		return err
+	}
+	reload, restart := defaults.Changed(s.cfg)
+	if s.set = slices.Concat(reload, restart); !slices.Contains(s.set, "data_dir") {
+		s.cfg.Node.DataDir = DataDir
+	}
+	return nil
+}
+
+func (s *settings) readFile() error {
+	text, err := os.ReadFile(filepath.Join(s.confDir, FileName))
+	if s.file = conffile.Text(text); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// load returns the configuration that the agent would have with this file of init.
+func (s *settings) load(file conffile.Text) (*options.Config, error) {
+	cfg, err := s.cfg.WithInitFile(string(file))
+	if problems := new(config.Error); errors.As(err, &problems) {
+		return nil, fmt.Errorf("the agent could not start with this configuration: %w", err)
+	}
+	return cfg, err
+}
+
 // withMember sets what every host of a cluster has. key is "" with host certificates.
-func (h *host) withMember(f conffile.Text, key, aclMode string, openDNS bool) conffile.Text {
-	if !slices.Contains(h.set, "data_dir") {
+func (s *settings) withMember(f conffile.Text, key, aclMode string, openDNS bool) conffile.Text {
+	if !slices.Contains(s.set, "data_dir") {
 		f = f.With("data_dir", DataDir)
 	}
 	acl := map[string]any{
@@ -24,7 +74,7 @@ func (h *host) withMember(f conffile.Text, key, aclMode string, openDNS bool) co
 	if aclMode == berth.ACLAllow {
 		acl["default_policy"] = "allow"
 	}
-	if openDNS && restrictsDNS(h.cfg) {
+	if openDNS && restrictsDNS(s.cfg) {
 		acl["dns"] = "all"
 	}
 	if key == "" {
@@ -36,10 +86,29 @@ func (h *host) withMember(f conffile.Text, key, aclMode string, openDNS bool) co
 	return f.With("acl", acl).With("rejoin_after_leave", true)
 }
 
-// withRole makes the agent a server, with backups, or a client. A server that expects one starts a cluster.
-func (h *host) withRole(f conffile.Text, server bool, expect int) conffile.Text {
-	if h.cfg.Cluster.Bootstrap {
-		f = f.With("bootstrap", false)
+// contradiction returns an error if the user has set a key to another value than init is about to write.
+func (s *settings) contradiction(key, want, because string) error {
+	value, source := s.cfg.UserSetting(key)
+	if value == "" || strings.EqualFold(strings.Trim(value, "."), strings.Trim(want, ".")) {
+		return nil
 	}
-	return h.withBackups(f.With("server", server).With("bootstrap_expect", expect), server)
+	return fmt.Errorf("%s sets %s to %s, but %s %s: remove that setting", source, key, value, because, want)
+}
+
+// checkDatacenter refuses a setting that contradicts the datacenter that -datacenter has named, or else that of the token.
+func (s *settings) checkDatacenter(named, ofToken string) error {
+	if named != "" {
+		return s.contradiction("datacenter", named, "-datacenter is")
+	}
+	err := s.contradiction("datacenter", ofToken, "the join token is of")
+	if err == nil {
+		return nil
+	}
+	name, _ := s.cfg.UserSetting("datacenter")
+	flags := "-datacenter " + name
+	if s.confDir != ConfigDir {
+		flags = "-server -bootstrap-expect 1"
+	}
+	return fmt.Errorf("%w, or use a token from a server of %s. If this host is to be the first one there, add %s",
+		err, name, flags)
 }
