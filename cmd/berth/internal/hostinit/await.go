@@ -2,6 +2,7 @@ package hostinit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -13,6 +14,7 @@ import (
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/join/clusterid"
+	"berth/internal/join/enroll"
 	"berth/internal/lookups"
 )
 
@@ -96,19 +98,21 @@ func resolves(ctx context.Context, cfg *options.Config, datacenter string) error
 	return nil
 }
 
-// awaitVote waits until a new server counts for the quorum. It is a member either way.
-func (h *host) awaitVote(ctx context.Context) {
-	s, _ := h.agent.Status(ctx) // no response: no vote
-	if !s.Voter {
-		h.say("Waiting until this server votes")
+// unfederated names the first thing that the link to the token's datacenter lacks; "" when it works.
+func (h *host) unfederated(ctx context.Context, p *plan, s enroll.Status) string {
+	f, node := p.federation, p.cfg.Node
+	if err := resolves(ctx, p.cfg, f.other); err != nil {
+		return fmt.Sprintf("this host does not resolve the names of %s: %v", f.other, err)
 	}
-	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = h.agent.Status(ctx) {
-		if time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
-			h.say("Warning: this server does not vote yet; `berth operator autopilot state` says why.")
-			return
-		}
+	if !s.Replicated {
+		return "the ACLs of " + node.PrimaryDatacenter + " are not replicated: this host must reach its servers"
 	}
-	if s.Servers == 2 {
-		h.say("Two servers have no failure tolerance: add a third with -server.")
+	if f.replaces {
+		return ""
 	}
+	// A token that has expired meanwhile is no reason to undo a datacenter that works.
+	if err := enroll.Resolve(ctx, f.token, h.request()); err != nil && !errors.Is(err, enroll.ErrRefused) {
+		return fmt.Sprintf("%s does not resolve the names of %s: %v", f.other, node.Datacenter, err)
+	}
+	return ""
 }

@@ -1,7 +1,6 @@
 package hostinit
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -48,29 +47,4 @@ func (h *host) noteRole() {
 		h.say("Warning: %s sets server to true, but without -server this host joins as a client. "+
 			"For a server, repeat the command with -server and a token that admits servers.", source)
 	}
-}
-
-// checkStandalone keeps `berth init` from making a separate cluster of a host that is configured to federate.
-// key is the gossip key that the host would have; "" for a new one, or with host certificates.
-func (h *host) checkStandalone(key string, isNew bool) error {
-	cfg, name := h.cfg, cmp.Or(h.Datacenter, h.cfg.Node.Datacenter)
-	primary, _ := cfg.UserSetting("primary_datacenter")
-	var setting string
-	switch {
-	case len(cfg.Store.Join.WAN) > 0:
-		setting = "retry_join_wan"
-	case cfg.Node.PrimaryDatacenter != name && (primary != "" || h.file.Has("primary_datacenter")):
-		setting = "primary_datacenter"
-	default:
-		return nil
-	}
-	_, source := cfg.UserSetting(setting)
-	given, _ := cfg.UserSetting("encrypt")
-	federated := source == "" || len(h.status.Datacenters) > 0 // by init, or in fact
-	if federated && (key != "" || !isNew) || key != "" && (key == given || given == "" && h.file == "") {
-		return nil
-	}
-	return fmt.Errorf("%s sets %s, but this would be a separate cluster, whose keys no other datacenter has. "+
-		"To federate, run `berth init -join TOKEN -datacenter %s` with a token from `berth join-token create` on a "+
-		"server of another datacenter. For a separate cluster, remove that setting", cmp.Or(source, FileName), setting, name)
 }

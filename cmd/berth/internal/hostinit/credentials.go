@@ -2,16 +2,15 @@ package hostinit
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"os"
-	"path/filepath"
 
 	"berth/daemon/options"
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/jointoken"
+	"berth/internal/text/textfile"
 )
 
 // readCredentials returns nil for a host that has none. Corrupt ones count as lost, since a join replaces them.
@@ -62,47 +61,18 @@ func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 	}
 }
 
-// stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.
-// They are first saved elsewhere, because root follows no path that the agent's user controls.
-func (t *transaction) stageFiles(ctx context.Context) error {
-	if t.certify == nil && t.stage == nil {
-		return nil
-	}
-	dir, err := os.MkdirTemp(t.confDir, ".init-")
+// keyringKey is the primary key in the data directory, which wins over the option encrypt.
+func (h *host) keyringKey() string {
+	root, err := os.OpenRoot(h.dataDir)
 	if err != nil {
-		return err
+		return ""
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
-	if err := t.saveCredentials(ctx, dir); err != nil {
-		return err
+	defer func() { _ = root.Close() }()
+	var keys []string
+	// Not Load: a keyring with stale checksums would count as none, and be replaced.
+	text, _ := root.ReadFile(datadir.LANKeyring.Name) // none: no key
+	if textfile.DecodeJSON(text, &keys) != nil || len(keys) == 0 {
+		return ""
 	}
-	if t.stage != nil {
-		if err := t.stage(dir); err != nil {
-			return err
-		}
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, entry := range entries {
-		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
-		if err != nil {
-			return err
-		}
-		t.data.Add(entry.Name(), content)
-	}
-	return nil
-}
-
-func (t *transaction) saveCredentials(ctx context.Context, dir string) error {
-	if t.certify == nil {
-		return nil
-	}
-	credentials, err := t.certify(ctx)
-	if err != nil {
-		return fmt.Errorf("get a certificate: %w", err)
-	}
-	t.certified = true
-	return credentials.Save(dir)
+	return keys[0]
 }

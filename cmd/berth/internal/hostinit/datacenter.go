@@ -1,7 +1,6 @@
 package hostinit
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -62,25 +61,6 @@ func (h *host) checkMove(c enroll.Cluster) error {
 	}
 	return fmt.Errorf("this host is %s of datacenter %s, but the join token is of %s. To keep it in %[2]s, %[4]s. "+
 		"%[5]s, add -datacenter %[3]s", role, own, c.Datacenter, stay, move)
-}
-
-// unfederated names the first thing that the link to the token's datacenter lacks; "" when it works.
-func (h *host) unfederated(ctx context.Context, p *plan, s enroll.Status) string {
-	f, node := p.federation, p.cfg.Node
-	if err := resolves(ctx, p.cfg, f.other); err != nil {
-		return fmt.Sprintf("this host does not resolve the names of %s: %v", f.other, err)
-	}
-	if !s.Replicated {
-		return "the ACLs of " + node.PrimaryDatacenter + " are not replicated: this host must reach its servers"
-	}
-	if f.replaces {
-		return ""
-	}
-	// A token that has expired meanwhile is no reason to undo a datacenter that works.
-	if err := enroll.Resolve(ctx, f.token, h.request()); err != nil && !errors.Is(err, enroll.ErrRefused) {
-		return fmt.Sprintf("%s does not resolve the names of %s: %v", f.other, node.Datacenter, err)
-	}
-	return ""
 }
 
 // finishDatacenter lets the other datacenters pin this one, which can no longer be undone, and says what is left to do.

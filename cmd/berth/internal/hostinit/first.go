@@ -6,17 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/portcheck"
-	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/internal/datadir"
-	"berth/internal/host/sidecar"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
-	"berth/internal/text/textfile"
 	"berth/store/gossip"
 )
 
@@ -160,31 +156,27 @@ func (p *plan) newAuthority(context.Context) (*hostcert.Credentials, error) {
 	return hostcert.Found(id, gossip.NewKey())
 }
 
-// keyringKey is the primary key in the data directory, which wins over the option encrypt.
-func (h *host) keyringKey() string {
-	root, err := os.OpenRoot(h.dataDir)
-	if err != nil {
-		return ""
+// checkStandalone keeps `berth init` from making a separate cluster of a host that is configured to federate.
+// key is the gossip key that the host would have; "" for a new one, or with host certificates.
+func (h *host) checkStandalone(key string, isNew bool) error {
+	cfg, name := h.cfg, cmp.Or(h.Datacenter, h.cfg.Node.Datacenter)
+	primary, _ := cfg.UserSetting("primary_datacenter")
+	var setting string
+	switch {
+	case len(cfg.Store.Join.WAN) > 0:
+		setting = "retry_join_wan"
+	case cfg.Node.PrimaryDatacenter != name && (primary != "" || h.file.Has("primary_datacenter")):
+		setting = "primary_datacenter"
+	default:
+		return nil
 	}
-	defer func() { _ = root.Close() }()
-	var keys []string
-	// Not Load: a keyring with stale checksums would count as none, and be replaced.
-	text, _ := root.ReadFile(datadir.LANKeyring.Name) // none: no key
-	if textfile.DecodeJSON(text, &keys) != nil || len(keys) == 0 {
-		return ""
+	_, source := cfg.UserSetting(setting)
+	given, _ := cfg.UserSetting("encrypt")
+	federated := source == "" || len(h.status.Datacenters) > 0 // by init, or in fact
+	if federated && (key != "" || !isNew) || key != "" && (key == given || given == "" && h.file == "") {
+		return nil
 	}
-	return keys[0]
-}
-
-func (h *host) sayHowToStart(then string) {
-	if exists(sidecar.Socket) {
-		h.say("The agent's container is stopped. Start it with\n\n  docker compose up -d\n\n%s", then)
-		return
-	}
-	verb := "Start"
-	if h.running {
-		verb = "Restart"
-	}
-	h.say("This host has no systemd unit %s. %s the agent with\n\n  berth agent -config-dir %s\n\n%s",
-		supervisor.Unit, verb, h.confDir, then)
+	return fmt.Errorf("%s sets %s, but this would be a separate cluster, whose keys no other datacenter has. "+
+		"To federate, run `berth init -join TOKEN -datacenter %s` with a token from `berth join-token create` on a "+
+		"server of another datacenter. For a separate cluster, remove that setting", cmp.Or(source, FileName), setting, name)
 }

@@ -11,6 +11,8 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/internal/localagent"
+	"berth/internal/backoff"
 	"berth/internal/host/sockets"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/enroll"
@@ -328,4 +330,21 @@ func (p *plan) fits(c enroll.Cluster) error {
 			"its own: move them from tls.defaults or tls.internal_rpc to tls.https")
 	}
 	return nil
+}
+
+// awaitVote waits until a new server counts for the quorum. It is a member either way.
+func (h *host) awaitVote(ctx context.Context) {
+	s, _ := h.agent.Status(ctx) // no response: no vote
+	if !s.Voter {
+		h.say("Waiting until this server votes")
+	}
+	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = h.agent.Status(ctx) {
+		if time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
+			h.say("Warning: this server does not vote yet; `berth operator autopilot state` says why.")
+			return
+		}
+	}
+	if s.Servers == 2 {
+		h.say("Two servers have no failure tolerance: add a third with -server.")
+	}
 }

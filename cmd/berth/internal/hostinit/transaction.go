@@ -1,0 +1,251 @@
+package hostinit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/newinstall"
+	"berth/daemon/options"
+	"berth/internal/join/enroll"
+)
+
+const leaveLimit = 25 * time.Second
+
+// transaction applies a plan, and remembers the way back.
+type transaction struct {
+	*host
+	*plan
+	undo      []func() error // of the configuration
+	restarted bool
+	certified bool
+}
+
+func (t *transaction) run(ctx context.Context) error {
+	if err := t.writeFiles(); err != nil {
+		return err
+	}
+	if err := t.stageFiles(ctx); err != nil {
+		return err
+	}
+	if t.founds {
+		t.allowNewCluster()
+	}
+	change := func(*os.Root) error { return nil }
+	if t.data != nil {
+		change = func(root *os.Root) error { return t.data.Apply(root, t.owner) }
+	}
+	switch {
+	case t.service == nil && t.running:
+		root, err := os.OpenRoot(t.dataDir)
+		if err != nil {
+			return err
+		}
+		return errors.Join(change(root), root.Close()) // it is harmless
+	case t.service == nil:
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		return datamove.WhenUnused(ctx, t.dataDir, change)
+	}
+	t.step("Restarting %s", t.service)
+	t.restarted = true
+	if err := datamove.RestartAround(ctx, t.service, t.dataDir, change); err != nil {
+		return err
+	}
+	return t.await(ctx, t.plan)
+}
+
+func (t *transaction) writeFiles() error {
+	isNew := t.isNew()
+	if err := t.mkdir(t.dataDir, t.owner.UID, 0o700); err != nil {
+		return err
+	}
+	if err := t.mkdir(t.confDir, 0, 0o750); err != nil {
+		return err
+	}
+	if err := t.makeBackupDir(); err != nil {
+		return err
+	}
+	if isNew {
+		if err := t.write(newinstall.FileName, newinstall.Defaults, ""); err != nil {
+			return err
+		}
+	}
+	if err := t.write(FileName, string(t.plan.file), string(t.host.file)); err != nil {
+		return err
+	}
+	if t.confDir != ConfigDir {
+		return nil
+	}
+	if socket := filepath.Join(t.dataDir, enroll.CLISocket); t.dataDir != DataDir {
+		if os.Symlink(socket, SocketLink) == nil { // else it is there
+			t.undo = append(t.undo, func() error { return os.Remove(SocketLink) })
+		}
+	}
+	return t.checkOverrides()
+}
+
+// checkOverrides finds files that sort after that of init and take its settings back.
+func (t *transaction) checkOverrides() error {
+	src := t.sources
+	src.Dirs = []string{t.confDir}
+	actual, err := options.Load(src)
+	if err != nil {
+		return err
+	}
+	reload, restart := t.plan.cfg.Changed(actual)
+	keys := slices.DeleteFunc(slices.Concat(reload, restart), func(key string) bool {
+		return !slices.Contains(decisive, key)
+	})
+	if len(keys) > 0 {
+		return fmt.Errorf("%s is read after %s and overrides %v: remove that from it, or rename it",
+			actual.Files[len(actual.Files)-1], FileName, keys)
+	}
+	return nil
+}
+
+var decisive = []string{
+	"server", "bootstrap", "bootstrap_expect", "encrypt", "datacenter", "primary_datacenter", "advertise_addr",
+	"acl.enabled", "acl.default_policy", "acl.dry_run", "acl.root_cli",
+}
+
+func (t *transaction) mkdir(dir string, uid int, mode os.FileMode) error {
+	made, err := t.owner.Mkdir(dir, uid, mode)
+	if made {
+		t.undo = append(t.undo, func() error {
+			_ = os.Remove(dir) // unless an agent has used it
+			return nil
+		})
+	}
+	return err
+}
+
+// write replaces a configuration file. before is "" if there is none.
+func (t *transaction) write(name, text, before string) error {
+	if text == before {
+		return nil
+	}
+	path := filepath.Join(t.confDir, name)
+	if err := t.owner.WriteConfig(path, text); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	t.say("Wrote %s", path)
+	t.undo = append(t.undo, func() error {
+		if before == "" {
+			return os.Remove(path)
+		}
+		return t.owner.WriteConfig(path, before)
+	})
+	return nil
+}
+
+// rollBack puts the host back as it was found, and returns cause with what has become of that.
+func (t *transaction) rollBack(ctx context.Context, cause error) error {
+	if ctx.Err() != nil {
+		cause = errors.New("interrupted")
+	} else if t.restarted {
+		cause = fmt.Errorf("%w%s", cause, t.service.Log(ctx))
+	}
+	ctx = context.WithoutCancel(ctx)
+	t.step("Undoing the changes")
+	var errs []error
+	for _, undo := range slices.Backward(t.undo) {
+		errs = append(errs, undo())
+	}
+	errs = append(errs, t.restoreAgent(ctx))
+	if t.certified && t.uncertify != nil { // last, because the agent needs its certificate to leave
+		if err := t.uncertify(ctx); err != nil {
+			t.say("Warning: the cluster still lists this host's unused certificate. The next join replaces it.")
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("%w\nNot all changes could be undone: %w", cause, err)
+	}
+	return fmt.Errorf("%w\nAll changes were undone", cause)
+}
+
+// restoreAgent follows the return of the former configuration.
+func (t *transaction) restoreAgent(ctx context.Context) error {
+	undone := t.data == nil || t.data.Aside == ""
+	undo := func(root *os.Root) error {
+		if undone {
+			return nil
+		}
+		undone = true
+		return t.data.Undo(root)
+	}
+	limit := time.Second
+	// Without a leave, the cluster would wait for this host for days, or count it for its quorum.
+	if t.restarted && t.enters && t.agent.Leave(ctx) {
+		limit = leaveLimit
+	}
+	if !undone {
+		stopping, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		err := datamove.WhenUnused(stopping, t.dataDir, undo)
+		if err != nil && !(t.restarted && errors.Is(err, datamove.ErrInUse)) {
+			return err
+		}
+	}
+	if !t.restarted {
+		return nil
+	}
+	if _, err := os.Stat(t.dataDir); err != nil {
+		return t.service.Do(ctx, "stop")
+	}
+	err := datamove.RestartAround(ctx, t.service, t.dataDir, undo)
+	if !t.running && undone {
+		return t.service.Do(ctx, "stop")
+	}
+	return err
+}
+
+// stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.
+// They are first saved elsewhere, because root follows no path that the agent's user controls.
+func (t *transaction) stageFiles(ctx context.Context) error {
+	if t.certify == nil && t.stage == nil {
+		return nil
+	}
+	dir, err := os.MkdirTemp(t.confDir, ".init-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
+	if err := t.saveCredentials(ctx, dir); err != nil {
+		return err
+	}
+	if t.stage != nil {
+		if err := t.stage(dir); err != nil {
+			return err
+		}
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			return err
+		}
+		t.data.Add(entry.Name(), content)
+	}
+	return nil
+}
+
+func (t *transaction) saveCredentials(ctx context.Context, dir string) error {
+	if t.certify == nil {
+		return nil
+	}
+	credentials, err := t.certify(ctx)
+	if err != nil {
+		return fmt.Errorf("get a certificate: %w", err)
+	}
+	t.certified = true
+	return credentials.Save(dir)
+}
