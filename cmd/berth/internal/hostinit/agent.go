@@ -75,7 +75,7 @@ func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Write
 	case cfg.Dev, token == nil && !enrolled(cfg.Node.DataDir):
 		return nil
 	}
-	h := &host{Options: Options{Out: out, Server: cfg.Store.Server}, settings: settings{sources: *src}}
+	h := &host{Options: Options{Out: out}, settings: settings{sources: *src}}
 	if err := h.readConfig(); err != nil {
 		return err
 	}
@@ -87,7 +87,8 @@ func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Write
 		return err
 	}
 	if token != nil {
-		if err := h.useToken(ctx, token); err != nil {
+		j := &joiner{host: h, server: cfg.Store.Server}
+		if err := j.useToken(ctx, token); err != nil {
 			return err
 		}
 	}
@@ -101,98 +102,98 @@ func exists(path string) bool {
 }
 
 // useToken fails only for an agent that has never joined. Any other starts, because it also forwards DNS.
-func (h *host) useToken(ctx context.Context, token Tokens) error {
+func (j *joiner) useToken(ctx context.Context, token Tokens) error {
 	switch {
-	case h.file == "":
-		if err := h.enrollAgent(ctx, token); err != nil {
+	case j.host.file == "":
+		if err := j.enrollAgent(ctx, token); err != nil {
 			return fmt.Errorf("join the cluster: %w", err)
 		}
-	case h.lostCredentials(), h.Server && h.certifiedAsClient():
-		if err := h.enrollAgent(ctx, token); err != nil {
-			h.say("Warning: this agent needs a new certificate, and has got none: %v", err)
+	case j.host.lostCredentials(), j.server && j.host.certifiedAsClient():
+		if err := j.enrollAgent(ctx, token); err != nil {
+			j.host.say("Warning: this agent needs a new certificate, and has got none: %v", err)
 		}
 	default:
-		if err := h.followToken(ctx, token); err != nil {
-			h.say("Warning: the join token is of another cluster than the one that this agent has joined, and is ignored: %v", err)
+		if err := j.followToken(ctx, token); err != nil {
+			j.host.say("Warning: the join token is of another cluster than the one that this agent has joined, and is ignored: %v", err)
 		}
 	}
 	return nil
 }
 
-func (h *host) enrollAgent(ctx context.Context, token Tokens) error {
+func (j *joiner) enrollAgent(ctx context.Context, token Tokens) error {
 	tokens, err := token()
 	if err != nil {
 		return err
 	}
-	if datamove.InUse(h.dataDir) {
+	if datamove.InUse(j.host.dataDir) {
 		return datamove.ErrInUse
 	}
-	if err := h.readState(ctx); err != nil {
+	if err := j.host.readState(ctx); err != nil {
 		return err
 	}
-	if h.Server && h.cfg.Store.BootstrapExpect == 1 {
-		h.Datacenter, _ = h.cfg.UserSetting("datacenter")
+	if j.server && j.host.cfg.Store.BootstrapExpect == 1 {
+		j.datacenter, _ = j.host.cfg.UserSetting("datacenter")
 	}
-	t := h.chooseToken(ctx, tokens)
-	c, routed, err := enroll.Enroll(ctx, t, h.request())
+	t := j.chooseToken(ctx, tokens)
+	c, routed, err := enroll.Enroll(ctx, t, j.request())
 	if err != nil {
 		return err
 	}
-	p, err := h.planMembership(t, c)
+	p, err := j.planMembership(t, c)
 	if err != nil {
 		return err
 	}
-	p.file = h.enrolledFile(p) + conffile.Text(clusterComment(t))
-	if err = h.planSettings(ctx, p, t, c, routed); err == nil {
-		_, err = h.carryOut(ctx, p)
-		_ = h.exporter().Finish() // it has warned, and the agent starts all the same
+	p.file = j.enrolledFile(p) + conffile.Text(clusterComment(t))
+	if err = j.planSettings(ctx, p, t, c, routed); err == nil {
+		_, err = j.host.carryOut(ctx, p)
+		_ = j.host.exporter().Finish() // it has warned, and the agent starts all the same
 	}
 	return err
 }
 
 // enrolledFile is the file of init without the cluster's settings.
-func (h *host) enrolledFile(p *plan) conffile.Text {
+func (j *joiner) enrolledFile(p *plan) conffile.Text {
 	expect := 0
 	if p.federation != nil {
 		expect = 1
 	}
-	if h.confDir == ConfigDir { // where `berth init` works too
-		return h.withRole(h.file, h.Server, expect)
+	if j.host.confDir == ConfigDir { // where `berth init` works too
+		return j.host.withRole(j.host.file, j.server, expect)
 	}
 	// The role stays with the command line, so that the next start may change it.
 	f := conffile.Text(conffile.Header + everyStart)
 	if expect == 0 {
 		f = f.With("bootstrap_expect", 0)
 	}
-	return h.withBackups(f, h.Server)
+	return j.host.withBackups(f, j.server)
 }
 
 func clusterComment(t jointoken.Token) string { return fmt.Sprintf("# Cluster %q\n", t.Cluster) }
 
 // followToken moves the agent to the token's cluster if it has lost its own. An error says why it stays.
-func (h *host) followToken(ctx context.Context, token Tokens) error {
+func (j *joiner) followToken(ctx context.Context, token Tokens) error {
 	tokens, err := token()
-	if err != nil || strings.Contains(string(h.file), clusterComment(tokens[0])) || datamove.InUse(h.dataDir) {
+	if err != nil || strings.Contains(string(j.host.file), clusterComment(tokens[0])) || datamove.InUse(j.host.dataDir) {
 		return nil
 	}
-	if err := h.readState(ctx); err != nil {
+	if err := j.host.readState(ctx); err != nil {
 		return err
 	}
-	if h.status.Cluster == tokens[0].Cluster { // it has joined by `berth init`
+	if j.host.status.Cluster == tokens[0].Cluster { // it has joined by `berth init`
 		return nil
 	}
-	if !h.hasLeft() && h.mayHaveCluster(ctx) {
+	if !j.host.hasLeft() && j.mayHaveCluster(ctx) {
 		return errors.New("to move the agent, run `berth leave` and restart it")
 	}
-	return h.enrollAgent(ctx, token)
+	return j.enrollAgent(ctx, token)
 }
 
 // mayHaveCluster is false if no server of this host's cluster responds. Only a host with a certificate can ask them.
-func (h *host) mayHaveCluster(ctx context.Context) bool {
-	cfg, err := h.load(h.file)
-	if err != nil || h.credentials == nil {
+func (j *joiner) mayHaveCluster(ctx context.Context) bool {
+	cfg, err := j.host.load(j.host.file)
+	if err != nil || j.host.credentials == nil {
 		return true
 	}
-	survey, _, err := store.Visit(ctx, cfg.Store, h.credentials, nil)
+	survey, _, err := store.Visit(ctx, cfg.Store, j.host.credentials, nil)
 	return err != nil || slices.ContainsFunc(survey.Servers, func(s recovery.Server) bool { return s.State >= recovery.HasData })
 }

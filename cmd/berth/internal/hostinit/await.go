@@ -111,7 +111,7 @@ func (h *host) unfederated(ctx context.Context, p *plan, s enroll.Status) string
 		return ""
 	}
 	// A token that has expired meanwhile is no reason to undo a datacenter that works.
-	if err := enroll.Resolve(ctx, f.token, h.request()); err != nil && !errors.Is(err, enroll.ErrRefused) {
+	if err := enroll.Resolve(ctx, f.token, f.request); err != nil && !errors.Is(err, enroll.ErrRefused) {
 		return fmt.Sprintf("%s does not resolve the names of %s: %v", f.other, node.Datacenter, err)
 	}
 	return ""

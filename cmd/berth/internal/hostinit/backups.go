@@ -66,10 +66,10 @@ func (s *settings) backupDir(p *plan) string {
 // makeBackupDir is for a host without the package: the agent may not create the directory, and the unit makes it
 // writable only if it exists at the start.
 func (t *transaction) makeBackupDir() error {
-	if t.backupDir(t.plan) != backupfile.DefaultDir {
+	if t.host.backupDir(t.plan) != backupfile.DefaultDir {
 		return nil
 	}
-	return t.mkdir(backupfile.DefaultDir, t.owner.UID, 0o700)
+	return t.mkdir(backupfile.DefaultDir, t.host.owner.UID, 0o700)
 }
 
 // noteBackups is for a lone server, with whose disk all would be lost.

@@ -13,25 +13,25 @@ import (
 )
 
 // checkSettings refuses a configuration that contradicts the cluster, which init would override silently.
-func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
+func (j *joiner) checkSettings(c enroll.Cluster, enters bool) error {
 	const has = "the cluster has"
 	errs := []error{
-		h.checkDatacenter(h.Datacenter, c.Datacenter),
-		h.contradiction("primary_datacenter", c.PrimaryDatacenter, has),
-		h.contradiction("domain", c.Domain, has),
+		j.host.checkDatacenter(j.datacenter, c.Datacenter),
+		j.host.contradiction("primary_datacenter", c.PrimaryDatacenter, has),
+		j.host.contradiction("domain", c.Domain, has),
 	}
 	if !enters { // a member may still have its first key or mode in a file
 		return errors.Join(errs...)
 	}
-	key, source := h.cfg.UserSetting("encrypt")
+	key, source := j.host.cfg.UserSetting("encrypt")
 	if raw, err := gossip.DecodeKey(key); err == nil && !slices.Contains(c.Keys, key) && !c.Ping.EncryptedWith(raw) {
 		errs = append(errs, fmt.Errorf("%s sets encrypt to another key than the cluster's: remove that setting", source))
 	}
-	if h.Server { // clients follow their servers' mode
-		errs = append(errs, h.contradiction("acl.enabled", strconv.FormatBool(c.ACLMode != berth.ACLOff), has),
-			h.contradiction("acl.dry_run", strconv.FormatBool(c.ACLMode == berth.ACLDryRun), has))
+	if j.server { // clients follow their servers' mode
+		errs = append(errs, j.host.contradiction("acl.enabled", strconv.FormatBool(c.ACLMode != berth.ACLOff), has),
+			j.host.contradiction("acl.dry_run", strconv.FormatBool(c.ACLMode == berth.ACLDryRun), has))
 		if c.ACLMode == berth.ACLAllow || c.ACLMode == berth.ACLDeny {
-			errs = append(errs, h.contradiction("acl.default_policy", c.ACLMode, has))
+			errs = append(errs, j.host.contradiction("acl.default_policy", c.ACLMode, has))
 		}
 	}
 	return errors.Join(errs...)
@@ -39,12 +39,12 @@ func (h *host) checkSettings(c enroll.Cluster, enters bool) error {
 
 // noteRole warns if a join makes a client of a host that the user has configured as a server. It is no refusal,
 // because the package's file, which users edit, sets server on every host. Its lone server needs no warning.
-func (h *host) noteRole() {
-	value, source := h.cfg.UserSetting("server")
-	expect, _ := h.cfg.UserSetting("bootstrap_expect")
+func (j *joiner) noteRole() {
+	value, source := j.host.cfg.UserSetting("server")
+	expect, _ := j.host.cfg.UserSetting("bootstrap_expect")
 	packaged := filepath.Base(source) == "berth.yaml" && expect == "1"
-	if server, _ := strconv.ParseBool(value); server && !h.Server && !packaged {
-		h.say("Warning: %s sets server to true, but without -server this host joins as a client. "+
+	if server, _ := strconv.ParseBool(value); server && !j.server && !packaged {
+		j.host.say("Warning: %s sets server to true, but without -server this host joins as a client. "+
 			"For a server, repeat the command with -server and a token that admits servers.", source)
 	}
 }

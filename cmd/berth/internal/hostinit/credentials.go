@@ -39,12 +39,12 @@ func hasOwnCertificates(cfg *options.Config) bool {
 
 // planCertificate has the plan fetch a certificate. A key is used again only if the cluster lists it for this node:
 // any other is revoked, of another cluster, or of the host from which this one was cloned.
-func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
+func (j *joiner) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 	key := hostcert.NewKey()
 	if c.KeyListed {
-		key = h.credentials.Key
+		key = j.host.credentials.Key
 	}
-	request := h.request()
+	request := j.request()
 	request.CSR, request.Addr = key.Request(), p.cfg.Addrs.Advertise
 	p.certify = func(ctx context.Context) (*hostcert.Credentials, error) {
 		grant, err := enroll.Certify(ctx, t, request)
@@ -52,7 +52,7 @@ func (h *host) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 	}
 	if !c.KeyListed {
 		p.uncertify = func(ctx context.Context) error { return enroll.Withdraw(ctx, t, request) }
-	} else if h.Server && h.certifiedAsClient() {
+	} else if j.server && j.host.certifiedAsClient() {
 		p.uncertify = func(ctx context.Context) error {
 			request.Server = false
 			_, err := enroll.Certify(ctx, t, request)

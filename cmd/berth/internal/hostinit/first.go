@@ -25,7 +25,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	defer release()
-	p, err := h.planFirst()
+	p, err := (&founder{host: h, datacenter: o.Datacenter}).planFirst()
 	if err != nil {
 		return Result{}, err
 	}
@@ -50,93 +50,99 @@ func First(ctx context.Context, o Options) (Result, error) {
 	return result, err
 }
 
-func (h *host) planFirst() (p *plan, err error) {
-	s, cfg := h.status, h.cfg
-	p = &plan{file: h.file}
-	key := cmp.Or(h.keyringKey(), cfg.Store.EncryptKey)
-	if h.credentials != nil {
+// founder plans a run of First.
+type founder struct {
+	host       *host
+	datacenter string // "": that of the configuration
+}
+
+func (f *founder) planFirst() (p *plan, err error) {
+	s, cfg := f.host.status, f.host.cfg
+	p = &plan{file: f.host.file}
+	key := cmp.Or(f.host.keyringKey(), cfg.Store.EncryptKey)
+	if f.host.credentials != nil {
 		key = ""
 	}
-	secured := (key != "" || h.credentials != nil) && cfg.ACL.Mode() == berth.ACLDeny
+	secured := (key != "" || f.host.credentials != nil) && cfg.ACL.Mode() == berth.ACLDeny
 	former := s.Cluster != "" && !s.Voter && s.Peers == 0
 	switch shared := s.Peers > 0 || len(s.Members) > 0; {
 	case !cfg.Store.Server && (shared || len(cfg.Store.Join.LAN) > 0):
 		return nil, errors.New("this host is a client of a cluster, or was one. For a join token run " +
 			"`berth join-token create` on a server. To start a new cluster here, run `berth leave` " +
-			"and remove " + FileName + " and any other retry_join from " + h.confDir + " first")
-	case s.Removed, h.lostCredentials() && s.Peers > 0, h.file != "" && h.hasLeft() && (former || s.Peers > 0):
+			"and remove " + FileName + " and any other retry_join from " + f.host.confDir + " first")
+	case s.Removed, f.host.lostCredentials() && s.Peers > 0, f.host.file != "" && f.host.hasLeft() && (former || s.Peers > 0):
 		return nil, errors.New("this server is out of its cluster: run `berth init -join TOKEN -server`, with a " +
 			"token from `berth join-token create` on another server. To start a new cluster here, stop the agent " +
-			"and empty " + h.dataDir + " first")
-	case h.lostCredentials():
-		err = h.planNew(p, "", former, false)
-	case h.file != "" && cfg.Store.Server && cfg.ACL.RootCLI && cfg.ACL.Enabled:
+			"and empty " + f.host.dataDir + " first")
+	case f.host.lostCredentials():
+		err = f.planNew(p, "", former, false)
+	case f.host.file != "" && cfg.Store.Server && cfg.ACL.RootCLI && cfg.ACL.Enabled:
 		// An earlier run has done it, and later edits stay.
-		err = h.checkExisting(key)
+		err = f.checkExisting(key)
 	case shared && !secured:
 		return nil, fmt.Errorf("this server has other agents (%s), which a new key or default deny "+
 			"would cut off: secure the cluster as docs/by-hand.md "+
 			"describe, then run this command again", problems.Names(s.Members))
 	case shared:
 		p.file = p.file.With("acl", map[string]any{"root_cli": true})
-		err = h.checkExisting(key)
+		err = f.checkExisting(key)
 	default:
-		if err = h.planNew(p, key, former, !secured); err == nil && len(s.UserData) > 0 && !secured {
-			h.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
+		if err = f.planNew(p, key, former, !secured); err == nil && len(s.UserData) > 0 && !secured {
+			f.host.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
 				"on: see docs/by-hand.md#enable-acls.", problems.Names(s.UserData))
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	if p.data == nil && h.hasLeft() {
+	if p.data == nil && f.host.hasLeft() {
 		p.data = &datamove.Change{Patterns: []string{datadir.Left.Name}}
 	}
-	p.file, p.cfg, err = h.withAddress(h.withBackups(p.file, true), netip.Addr{})
+	p.file, p.cfg, err = f.host.withAddress(f.host.withBackups(p.file, true), netip.Addr{})
 	p.founds = err == nil && p.cfg.Store.BootstrapExpect == 1 && !s.Voter && s.Peers == 0
 	return p, err
 }
 
 // checkExisting is for a server whose cluster stays as it is.
-func (h *host) checkExisting(key string) error {
-	if err := h.keepsDatacenter(); err != nil || h.status.Peers > 0 || len(h.status.Members) > 0 {
+func (f *founder) checkExisting(key string) error {
+	if err := f.keepsDatacenter(); err != nil || f.host.status.Peers > 0 || len(f.host.status.Members) > 0 {
 		return err
 	}
-	return h.checkStandalone(key, false)
+	return f.checkStandalone(key, false)
 }
 
-func (h *host) keepsDatacenter() error {
-	if name := h.cfg.Node.Datacenter; h.Datacenter != "" && h.Datacenter != name {
+func (f *founder) keepsDatacenter() error {
+	if name := f.host.cfg.Node.Datacenter; f.datacenter != "" && f.datacenter != name {
 		return fmt.Errorf("this host is a server of datacenter %s, which cannot be renamed. To add a datacenter to "+
-			"a cluster, run `berth init -join TOKEN -datacenter %s` on its first host", name, h.Datacenter)
+			"a cluster, run `berth init -join TOKEN -datacenter %s` on its first host", name, f.datacenter)
 	}
 	return nil
 }
 
 // planNew secures a lone server. It gets host certificates, unless it has a key or certificates of the user.
-func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
-	byKey := key != "" || hasOwnCertificates(h.cfg)
-	certified := h.credentials != nil && !former
+func (f *founder) planNew(p *plan, key string, former, openDNS bool) error {
+	byKey := key != "" || hasOwnCertificates(f.host.cfg)
+	certified := f.host.credentials != nil && !former
 	switch {
 	case former: // it must not meet its old cluster again
-		given, _ := h.cfg.UserSetting("encrypt")
-		key, byKey = "", given != "" || hasOwnCertificates(h.cfg)
+		given, _ := f.host.cfg.UserSetting("encrypt")
+		key, byKey = "", given != "" || hasOwnCertificates(f.host.cfg)
 		p.data = &datamove.Change{Patterns: datamove.Membership}
 	case certified:
-		if err := h.keepsDatacenter(); err != nil {
+		if err := f.keepsDatacenter(); err != nil {
 			return err
 		}
-	case h.keyringKey() == "", h.lostCredentials(): // after a failure the new key must not stay
+	case f.host.keyringKey() == "", f.host.lostCredentials(): // after a failure the new key must not stay
 		p.data = &datamove.Change{Patterns: datamove.Admission, Harmless: true}
 	}
-	if err := h.checkStandalone(key, !certified); err != nil {
+	if err := f.checkStandalone(key, !certified); err != nil {
 		return err
 	}
-	if h.Datacenter != "" {
-		if err := h.checkDatacenter(h.Datacenter, ""); err != nil {
+	if f.datacenter != "" {
+		if err := f.host.checkDatacenter(f.datacenter, ""); err != nil {
 			return err
 		}
-		p.file = p.file.With("datacenter", h.Datacenter)
+		p.file = p.file.With("datacenter", f.datacenter)
 	}
 	switch {
 	case certified:
@@ -146,7 +152,7 @@ func (h *host) planNew(p *plan, key string, former, openDNS bool) error {
 		p.file = p.file.Without("retry_join") // those servers have other keys
 		p.certify = p.newAuthority
 	}
-	p.file = h.withMember(h.withRole(p.file, true, 1), key, berth.ACLDeny, openDNS)
+	p.file = f.host.withMember(f.host.withRole(p.file, true, 1), key, berth.ACLDeny, openDNS)
 	return nil
 }
 
@@ -158,22 +164,22 @@ func (p *plan) newAuthority(context.Context) (*hostcert.Credentials, error) {
 
 // checkStandalone keeps `berth init` from making a separate cluster of a host that is configured to federate.
 // key is the gossip key that the host would have; "" for a new one, or with host certificates.
-func (h *host) checkStandalone(key string, isNew bool) error {
-	cfg, name := h.cfg, cmp.Or(h.Datacenter, h.cfg.Node.Datacenter)
+func (f *founder) checkStandalone(key string, isNew bool) error {
+	cfg, name := f.host.cfg, cmp.Or(f.datacenter, f.host.cfg.Node.Datacenter)
 	primary, _ := cfg.UserSetting("primary_datacenter")
 	var setting string
 	switch {
 	case len(cfg.Store.Join.WAN) > 0:
 		setting = "retry_join_wan"
-	case cfg.Node.PrimaryDatacenter != name && (primary != "" || h.file.Has("primary_datacenter")):
+	case cfg.Node.PrimaryDatacenter != name && (primary != "" || f.host.file.Has("primary_datacenter")):
 		setting = "primary_datacenter"
 	default:
 		return nil
 	}
 	_, source := cfg.UserSetting(setting)
 	given, _ := cfg.UserSetting("encrypt")
-	federated := source == "" || len(h.status.Datacenters) > 0 // by init, or in fact
-	if federated && (key != "" || !isNew) || key != "" && (key == given || given == "" && h.file == "") {
+	federated := source == "" || len(f.host.status.Datacenters) > 0 // by init, or in fact
+	if federated && (key != "" || !isNew) || key != "" && (key == given || given == "" && f.host.file == "") {
 		return nil
 	}
 	return fmt.Errorf("%s sets %s, but this would be a separate cluster, whose keys no other datacenter has. "+

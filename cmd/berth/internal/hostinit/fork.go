@@ -18,25 +18,25 @@ import (
 
 // These steps of a join move a host from one side of a fork to the other.
 
-func (h *host) forkedFrom(c enroll.Cluster) bool {
-	return c.Founding == nil && clusterid.Relate(h.status.History, c.History) == clusterid.Forked
+func (j *joiner) forkedFrom(c enroll.Cluster) bool {
+	return c.Founding == nil && clusterid.Relate(j.host.status.History, c.History) == clusterid.Forked
 }
 
 // planExport has a server's data compared with that of the token's side.
-func (h *host) planExport(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster) {
-	if p.enters && h.forkedFrom(c) && h.hasRaft() {
-		p.data.Next = &recovery.Baseline{Since: clusterid.Parted(h.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
+func (j *joiner) planExport(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster) {
+	if p.enters && j.forkedFrom(c) && j.host.hasRaft() {
+		p.data.Next = &recovery.Baseline{Since: clusterid.Parted(j.host.status.History, c.History).Index, Rows: enroll.Inventory(ctx, t)}
 	}
 }
 
 // checkSwitch refuses a move against the direction of a recovery, unless that is clearly meant and can last.
-func (h *host) checkSwitch(ctx context.Context, t jointoken.Token, c enroll.Cluster) error {
-	switch s := h.status; {
-	case !h.forkedFrom(c), !s.HasLeader, clusterid.Supersedes(c.History, s.History):
-	case s.Server && h.accepts(ctx, t):
+func (j *joiner) checkSwitch(ctx context.Context, t jointoken.Token, c enroll.Cluster) error {
+	switch s := j.host.status; {
+	case !j.forkedFrom(c), !s.HasLeader, clusterid.Supersedes(c.History, s.History):
+	case s.Server && j.accepts(ctx, t):
 		return errors.New("a recovery has left two clusters, and this join token is valid in both, so it does not say which " +
 			"is to stay: see `berth doctor`, and run `berth join-token create` on a server of the side that you keep")
-	case !s.Server && clusterid.Supersedes(s.History, c.History) && h.sharesGossip(c):
+	case !s.Server && clusterid.Supersedes(s.History, c.History) && j.sharesGossip(c):
 		return errors.New("this client follows a recovery of the token's cluster. To undo that recovery, run " +
 			"`berth init -join TOKEN -server` on the recovered servers, and the clients return by themselves")
 	}
@@ -44,24 +44,24 @@ func (h *host) checkSwitch(ctx context.Context, t jointoken.Token, c enroll.Clus
 }
 
 // accepts reports whether this host's own server takes a token, as it does one from before the fork.
-func (h *host) accepts(ctx context.Context, t jointoken.Token) bool {
-	addr, _ := netip.ParseAddr(h.status.Addr) // without one the call fails
-	t.Servers = []netip.AddrPort{netip.AddrPortFrom(addr, uint16(h.cfg.Store.Net.ServerPort))}
-	_, _, err := enroll.Enroll(ctx, t, h.request())
+func (j *joiner) accepts(ctx context.Context, t jointoken.Token) bool {
+	addr, _ := netip.ParseAddr(j.host.status.Addr) // without one the call fails
+	t.Servers = []netip.AddrPort{netip.AddrPortFrom(addr, uint16(j.host.cfg.Store.Net.ServerPort))}
+	_, _, err := enroll.Enroll(ctx, t, j.request())
 	return err == nil
 }
 
-func (h *host) sharesGossip(c enroll.Cluster) bool {
-	if h.credentials == nil {
-		return slices.Contains(c.Keys, cmp.Or(h.keyringKey(), h.cfg.Store.EncryptKey))
+func (j *joiner) sharesGossip(c enroll.Cluster) bool {
+	if j.host.credentials == nil {
+		return slices.Contains(c.Keys, cmp.Or(j.host.keyringKey(), j.host.cfg.Store.EncryptKey))
 	}
-	key, err := gossip.DecodeKey(h.credentials.Roster.GossipKeys[0])
+	key, err := gossip.DecodeKey(j.host.credentials.Roster.GossipKeys[0])
 	return err == nil && c.Ping.EncryptedWith(key)
 }
 
 // bindTo makes the token's side the only one that may take this host as an empty server, and the one that await expects.
-func (h *host) bindTo(p *plan, c enroll.Cluster) {
-	if p.history = c.History; !h.Server || c.History == "" {
+func (j *joiner) bindTo(p *plan, c enroll.Cluster) {
+	if p.history = c.History; !j.server || c.History == "" {
 		return
 	}
 	p.data.Patterns = append(slices.Clone(p.data.Patterns), datadir.ClusterID.Name+"*")
@@ -69,17 +69,17 @@ func (h *host) bindTo(p *plan, c enroll.Cluster) {
 }
 
 // agreeToSwitch says what a server gives up, and asks if the other side lacks any of it.
-func (h *host) agreeToSwitch(ctx context.Context, p *plan) error {
+func (j *joiner) agreeToSwitch(ctx context.Context, p *plan) error {
 	if p.data == nil || p.data.Next == nil {
 		return nil
 	}
-	h.say("A recovery has parted this server's cluster from that of the token, %s.",
-		recovery.When(clusterid.Parted(h.status.History, p.history)))
-	if len(h.status.Datacenters) > 0 && h.status.Cluster != p.cluster {
-		h.say("The token's cluster is not federated with %s.", problems.Names(h.status.Datacenters))
+	j.host.say("A recovery has parted this server's cluster from that of the token, %s.",
+		recovery.When(clusterid.Parted(j.host.status.History, p.history)))
+	if len(j.host.status.Datacenters) > 0 && j.host.status.Cluster != p.cluster {
+		j.host.say("The token's cluster is not federated with %s.", problems.Names(j.host.status.Datacenters))
 	}
-	if !h.exporter().Announce(ctx, *p.data.Next, "the token's cluster") || h.DryRun || h.Agree == nil {
+	if !j.host.exporter().Announce(ctx, *p.data.Next, "the token's cluster") || j.host.DryRun || j.host.Agree == nil {
 		return nil
 	}
-	return h.Agree()
+	return j.host.Agree()
 }

@@ -83,8 +83,6 @@ type host struct {
 	agent   localagent.Agent
 	running bool
 	status  enroll.Status
-
-	enrollErr error // why a join goes on without the servers' response
 }
 
 func (h *host) say(format string, args ...any) { fmt.Fprintf(h.Out, format+"\n", args...) }
@@ -102,7 +100,6 @@ func open(ctx context.Context, o Options) (h *host, release func(), err error) {
 	h = &host{Options: o, settings: settings{confDir: ConfigDir}, service: supervisor.Find(ctx, programs)}
 	if h.service != nil {
 		h.sources.Environ = h.service.Environ(ctx)
-		h.Server = h.Server || isServer(h.sources.Environ)
 	}
 	release = func() {}
 	switch dir, err := os.Open(ConfigDir); {

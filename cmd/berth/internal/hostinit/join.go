@@ -25,6 +25,14 @@ import (
 // maxSkew is the difference between clocks that is worth a warning.
 const maxSkew = time.Minute
 
+// joiner plans a run of Join, or the start of an agent that enrols itself.
+type joiner struct {
+	host       *host
+	server     bool   // the role, which planning may change from client to server
+	datacenter string // "": that of the token
+	enrollErr  error  // why the join goes on without the servers' response
+}
+
 // Join makes this host a client or a server of the first token's cluster, or the first server of a further datacenter.
 func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, error) {
 	h, release, err := open(ctx, o)
@@ -32,9 +40,10 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 		return Result{}, err
 	}
 	defer release()
-	p, err := h.planJoin(ctx, h.chooseToken(ctx, tokens))
+	j := &joiner{host: h, server: o.Server || isServer(h.sources.Environ), datacenter: o.Datacenter}
+	p, err := j.planJoin(ctx, j.chooseToken(ctx, tokens))
 	if err == nil {
-		err = h.agreeToSwitch(ctx, p)
+		err = j.agreeToSwitch(ctx, p)
 	}
 	if err != nil {
 		return Result{}, err
@@ -46,25 +55,25 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	}
 	result.Invites = p.cluster == ""
 	switch {
-	case err != nil && h.enrollErr != nil && ctx.Err() == nil:
-		err = fmt.Errorf("%w\nThe join token could not be used for a repair: %w", err, h.enrollErr)
+	case err != nil && j.enrollErr != nil && ctx.Err() == nil:
+		err = fmt.Errorf("%w\nThe join token could not be used for a repair: %w", err, j.enrollErr)
 	case err != nil || h.DryRun:
 	case !result.Running && result.Invites:
 		h.sayHowToStart("Then run this command again: it prints the lines for other hosts.")
 	case !result.Running:
 		h.sayHowToStart("`berth health` then tells whether it has joined.")
 	case p.federation != nil:
-		h.finishDatacenter(p)
+		j.finishDatacenter(p)
 		h.noteBackups(p)
 		h.ports().NoteFirewall(ctx, p.cfg)
 		h.ports().NoteExposure(p.cfg)
 	default:
 		role := "client"
-		if h.Server {
+		if j.server {
 			role = "server"
 		}
-		if h.Server && !p.cfg.Store.NonVoter {
-			h.awaitVote(ctx)
+		if j.server && !p.cfg.Store.NonVoter {
+			j.awaitVote(ctx)
 		}
 		h.say("%s is a %s of the cluster, at %s, and its agent resolves the cluster's names.",
 			p.cfg.Node.Name, role, p.cfg.Addrs.Advertise)
@@ -74,19 +83,19 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 }
 
 // inRaft reports whether this host is a server that has not left its cluster, as far as it knows.
-func (h *host) inRaft() bool {
-	return h.cfg.Store.Server && (h.status.Voter || h.status.Peers > 0) && !h.status.Removed
+func (j *joiner) inRaft() bool {
+	return j.host.cfg.Store.Server && (j.host.status.Voter || j.host.status.Peers > 0) && !j.host.status.Removed
 }
 
 // request introduces this host to the servers.
-func (h *host) request() enroll.Request {
-	r := enroll.Request{Node: h.cfg.Node.Name, Server: h.Server, Datacenter: h.Datacenter}
-	if h.inRaft() {
-		r.Cluster = h.status.Cluster
+func (j *joiner) request() enroll.Request {
+	r := enroll.Request{Node: j.host.cfg.Node.Name, Server: j.server, Datacenter: j.datacenter}
+	if j.inRaft() {
+		r.Cluster = j.host.status.Cluster
 	}
 	key := hostcert.NewKey()
-	if h.credentials != nil {
-		key = h.credentials.Key
+	if j.host.credentials != nil {
+		key = j.host.credentials.Key
 	}
 	r.CSR = key.Request()
 	return r
@@ -94,16 +103,16 @@ func (h *host) request() enroll.Request {
 
 // chooseToken returns the first token, unless this host is to be a server and only a later one of that cluster admits it.
 // A token does not show whom it admits, so the servers are asked.
-func (h *host) chooseToken(ctx context.Context, tokens []jointoken.Token) jointoken.Token {
+func (j *joiner) chooseToken(ctx context.Context, tokens []jointoken.Token) jointoken.Token {
 	chosen := tokens[0]
-	if !h.Server && h.Datacenter == "" {
+	if !j.server && j.datacenter == "" {
 		return chosen
 	}
 	for _, next := range tokens[1:] {
 		if next.Cluster != chosen.Cluster {
 			continue
 		}
-		if _, _, err := enroll.Enroll(ctx, chosen, h.request()); err == nil {
+		if _, _, err := enroll.Enroll(ctx, chosen, j.request()); err == nil {
 			break
 		}
 		chosen = next
@@ -112,151 +121,151 @@ func (h *host) chooseToken(ctx context.Context, tokens []jointoken.Token) jointo
 }
 
 // planJoin decides between a first join, a repair and nothing. It changes nothing, here or in the cluster.
-func (h *host) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
-	if _, err := parseAdvertise(h.Advertise); err != nil {
+func (j *joiner) planJoin(ctx context.Context, t jointoken.Token) (*plan, error) {
+	if _, err := parseAdvertise(j.host.Advertise); err != nil {
 		return nil, err
 	}
-	again, err := h.planAgain(t)
+	again, err := j.planAgain(t)
 	if err != nil {
 		return nil, err
 	}
 	// A valid token also repairs a member that has missed a new key or new servers, or a recovery.
-	c, routed, err := enroll.Enroll(ctx, t, h.request())
-	if err != nil && h.status.Forked { // this server may be on either side
+	c, routed, err := enroll.Enroll(ctx, t, j.request())
+	if err != nil && j.host.status.Forked { // this server may be on either side
 		return nil, err
 	}
-	if err := h.checkSwitch(ctx, t, c); err != nil {
+	if err := j.checkSwitch(ctx, t, c); err != nil {
 		return nil, err
 	}
-	if h.status.Forked && c.History == h.status.History {
-		h.say("Warning: there are two clusters, and this token leads to the one that this server is in: see `berth doctor`.")
+	if j.host.status.Forked && c.History == j.host.status.History {
+		j.host.say("Warning: there are two clusters, and this token leads to the one that this server is in: see `berth doctor`.")
 	}
-	works := again != nil && h.inForce(again) && h.status.HasLeader && !h.forkedFrom(c)
+	works := again != nil && j.host.inForce(again) && j.host.status.HasLeader && !j.forkedFrom(c)
 	if works && again.cluster != "" {
 		if err != nil && !errors.Is(err, enroll.ErrRefused) && !enroll.Denied(err) {
-			h.say("Warning: the token's servers have not confirmed that this host is with them: %v", err)
+			j.host.say("Warning: the token's servers have not confirmed that this host is with them: %v", err)
 		}
-		h.keepRole()
+		j.keepRole()
 		return again, nil
 	}
-	switch replaced := clusterid.Relate(h.status.Cluster, t.Cluster) == clusterid.Forked; {
+	switch replaced := clusterid.Relate(j.host.status.Cluster, t.Cluster) == clusterid.Forked; {
 	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
-		h.enrollErr = err
-		h.keepRole()
+		j.enrollErr = err
+		j.keepRole()
 		return again, nil
-	case err != nil && h.status.Cluster != t.Cluster && !replaced && h.Datacenter == "" && !h.lostCredentials() && ctx.Err() == nil:
-		return nil, cmp.Or(h.mayLeaveBehind(t.Cluster), err) // a new token would not help
+	case err != nil && j.host.status.Cluster != t.Cluster && !replaced && j.datacenter == "" && !j.host.lostCredentials() && ctx.Err() == nil:
+		return nil, cmp.Or(j.mayLeaveBehind(t.Cluster), err) // a new token would not help
 	case err != nil:
 		return nil, err
 	case works && c.Founding != nil && c.Founding.Member:
-		return again, h.planDatacenter(again, t, c)
+		return again, j.planDatacenter(again, t, c)
 	}
-	p, err := h.planMembership(t, c)
+	p, err := j.planMembership(t, c)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case p.founds:
-		p.file = h.withRole(h.file, true, 1)
+		p.file = j.host.withRole(j.host.file, true, 1)
 	case p.federation != nil:
-		p.file = h.file
+		p.file = j.host.file
 	default:
-		h.noteRole()
-		p.file = h.withRole(h.file, h.Server, 0)
+		j.noteRole()
+		p.file = j.host.withRole(j.host.file, j.server, 0)
 	}
-	return p, h.planSettings(ctx, p, t, c, routed)
+	return p, j.planSettings(ctx, p, t, c, routed)
 }
 
 // keepRole keeps a server from becoming a client because -server was left out.
-func (h *host) keepRole() {
-	if h.cfg.Store.Server && !h.Server {
-		h.say("This host is a server of that cluster, and stays one. To make it a client, run `berth leave` first.")
-		h.Server = true
+func (j *joiner) keepRole() {
+	if j.host.cfg.Store.Server && !j.server {
+		j.host.say("This host is a server of that cluster, and stays one. To make it a client, run `berth leave` first.")
+		j.server = true
 	}
 }
 
 // planAgain is the plan for a host that has joined this cluster before; nil for others. It works
 // with a token that has expired since.
-func (h *host) planAgain(t jointoken.Token) (p *plan, err error) {
-	switch s := h.status; {
-	case h.file == "", h.hasLeft(), s.Removed, h.lostCredentials():
+func (j *joiner) planAgain(t jointoken.Token) (p *plan, err error) {
+	switch s := j.host.status; {
+	case j.host.file == "", j.host.hasLeft(), s.Removed, j.host.lostCredentials():
 		return nil, nil
-	case h.Datacenter != "" && h.Datacenter != h.cfg.Node.Datacenter, h.cfg.Store.Server != h.Server && !h.inRaft():
+	case j.datacenter != "" && j.datacenter != j.host.cfg.Node.Datacenter, j.host.cfg.Store.Server != j.server && !j.inRaft():
 		return nil, nil
 	case s.Cluster == t.Cluster:
 		p = &plan{cluster: t.Cluster}
-	case h.Datacenter != "" && h.inRaft() && slices.Contains(s.Federated, t.Cluster):
-		p, h.Server = new(plan), true
+	case j.datacenter != "" && j.inRaft() && slices.Contains(s.Federated, t.Cluster):
+		p, j.server = new(plan), true
 	default:
 		return nil, nil
 	}
-	p.file, p.cfg, err = h.withAddress(h.file, netip.Addr{})
+	p.file, p.cfg, err = j.host.withAddress(j.host.file, netip.Addr{})
 	return p, err
 }
 
 // planMembership decides whether the host keeps its data, or enters the cluster anew.
-func (h *host) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error) {
-	p := &plan{cluster: t.Cluster, enters: h.status.Cluster != t.Cluster}
+func (j *joiner) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, error) {
+	p := &plan{cluster: t.Cluster, enters: j.host.status.Cluster != t.Cluster}
 	switch {
 	case c.Founding != nil:
-		if err := h.planDatacenter(p, t, c); err != nil {
+		if err := j.planDatacenter(p, t, c); err != nil {
 			return nil, err
 		}
-	case h.forkedFrom(c): // a client keeps its files if its certificate is still valid
-		p.enters = p.enters || h.status.Server || h.status.Removed || c.KeyRevoked
+	case j.forkedFrom(c): // a client keeps its files if its certificate is still valid
+		p.enters = p.enters || j.host.status.Server || j.host.status.Removed || c.KeyRevoked
 		return p, nil
 	case p.enters:
-		if err := h.checkMove(c); err != nil {
+		if err := j.checkMove(c); err != nil {
 			return nil, err
 		}
-	case c.KeyRevoked, h.status.Removed, h.status.Server && (h.hasLeft() || !h.inRaft() && !h.Server):
+	case c.KeyRevoked, j.host.status.Removed, j.host.status.Server && (j.host.hasLeft() || !j.inRaft() && !j.server):
 		p.enters = true // without its raft log, which the other servers have too
 		return p, nil
-	case h.inRaft():
-		h.keepRole()
+	case j.inRaft():
+		j.keepRole()
 	}
 	if p.enters {
-		return p, h.mayLeaveBehind(p.cluster)
+		return p, j.mayLeaveBehind(p.cluster)
 	}
 	return p, nil
 }
 
 // planSettings completes a plan with the cluster's settings, and checks the ports. routed is as for withAddress.
-func (h *host) planSettings(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster,
+func (j *joiner) planSettings(ctx context.Context, p *plan, t jointoken.Token, c enroll.Cluster,
 	routed netip.Addr) (err error) {
-	if err := h.checkSettings(c, p.enters); err != nil {
+	if err := j.checkSettings(c, p.enters); err != nil {
 		return err
 	}
 	if skew := time.Since(c.Now).Abs(); skew > maxSkew {
-		h.say("Warning: the clocks of this host and of the cluster differ by %v, so tokens expire "+
+		j.host.say("Warning: the clocks of this host and of the cluster differ by %v, so tokens expire "+
 			"at different times: set up NTP.", skew.Round(time.Second))
 	}
 	p.data = &datamove.Change{Patterns: datamove.Admission, Keys: c.Keys}
 	if p.enters {
 		p.data.Patterns = datamove.Membership
 	}
-	if c.Founding == nil && (h.Server || h.forkedFrom(c)) {
-		h.bindTo(p, c)
-		h.planExport(ctx, p, t, c)
+	if c.Founding == nil && (j.server || j.forkedFrom(c)) {
+		j.bindTo(p, c)
+		j.planExport(ctx, p, t, c)
 	}
-	if p.file, p.cfg, err = h.withAddress(h.withCluster(p, c), routed); err != nil {
+	if p.file, p.cfg, err = j.host.withAddress(j.withCluster(p, c), routed); err != nil {
 		return err
 	}
 	if err := p.fits(c); err != nil {
 		return err
 	}
 	if c.HostCertificates {
-		h.planCertificate(p, t, c)
+		j.planCertificate(p, t, c)
 	}
-	return h.ports().Check(ctx, t, c, p.cfg)
+	return j.host.ports().Check(ctx, t, c, p.cfg)
 }
 
-func (h *host) withCluster(p *plan, c enroll.Cluster) conffile.Text {
+func (j *joiner) withCluster(p *plan, c enroll.Cluster) conffile.Text {
 	key := ""
 	if !c.HostCertificates {
 		key = c.Keys[0]
 	}
-	f := h.withMember(p.file, key, c.ACLMode, p.enters)
+	f := j.host.withMember(p.file, key, c.ACLMode, p.enters)
 	if c.Founding == nil {
 		seeds := plain.Each(c.Servers, func(s enroll.Server) string { return s.Gossip().String() })
 		slices.Sort(seeds)
@@ -265,55 +274,55 @@ func (h *host) withCluster(p *plan, c enroll.Cluster) conffile.Text {
 		f = f.Without("retry_join")
 	}
 	// Every server has its own list, so that the datacenter stays federated without its first one.
-	if h.Server && len(c.WANSeeds) > 0 && h.cfg.Ports.SerfWAN > 0 {
+	if j.server && len(c.WANSeeds) > 0 && j.host.cfg.Ports.SerfWAN > 0 {
 		f = f.With("retry_join_wan", c.WANSeeds)
 	} else if p.enters {
 		f = f.Without("retry_join_wan")
 	}
-	return f.With("datacenter", cmp.Or(h.Datacenter, c.Datacenter)).
+	return f.With("datacenter", cmp.Or(j.datacenter, c.Datacenter)).
 		With("primary_datacenter", c.PrimaryDatacenter).
 		With("domain", c.Domain)
 }
 
 // mayLeaveBehind refuses to take the host out of another cluster, or to drop what only it has.
-func (h *host) mayLeaveBehind(cluster string) error {
-	s := h.status
+func (j *joiner) mayLeaveBehind(cluster string) error {
+	s := j.host.status
 	// A server that has lost its disk starts a cluster of its own, amid its former one.
 	amid := s.Peers == 0 && cluster != "" && slices.Contains(s.Clusters, cluster)
 	empty := s.Server && s.Cluster == "" && !s.Voter && s.Peers == 0 // it has lost its data, and waits
-	switch out := s.Removed || h.hasLeft(); {
+	switch out := s.Removed || j.host.hasLeft(); {
 	case s.Orphaned, empty, out && len(s.UserData) == 0:
 	case out:
-		return h.wouldLoseData("Save them")
-	case s.Voter && s.Peers == 0 && len(s.Datacenters) > 0 && !amid && h.file != "":
+		return j.wouldLoseData("Save them")
+	case s.Voter && s.Peers == 0 && len(s.Datacenters) > 0 && !amid && j.host.file != "":
 		return fmt.Errorf("this host is the only server of datacenter %s, which is federated with %s: "+
 			"to give that datacenter up, run `berth leave`, then this command again",
-			h.cfg.Node.Datacenter, problems.Names(s.Datacenters))
-	case s.Peers > 0 && !h.running:
+			j.host.cfg.Node.Datacenter, problems.Names(s.Datacenters))
+	case s.Peers > 0 && !j.host.running:
 		return fmt.Errorf("this host is a server of another cluster: start the agent and run "+
-			"`berth leave`, or move %s/raft away if that cluster is gone", h.dataDir)
+			"`berth leave`, or move %s/raft away if that cluster is gone", j.host.dataDir)
 	case s.Server && s.Peers == 0 && len(s.Members) > 0 && !amid:
 		return fmt.Errorf("this host is the only server of other agents (%s): move them first, "+
 			"or stop the agent and move %s/raft away, which has the cluster's keys and tokens",
-			problems.Names(s.Members), h.dataDir)
+			problems.Names(s.Members), j.host.dataDir)
 	case s.Peers > 0 || len(s.Members) > 0 && !amid:
 		return fmt.Errorf("this host is a member of another cluster, with %s: run `berth leave`, "+
 			"then this command again", problems.Names(s.Members))
 	case len(s.UserData) > 0:
-		return h.wouldLoseData("Either run `berth init` here and join the other hosts to it. Or save them")
+		return j.wouldLoseData("Either run `berth init` here and join the other hosts to it. Or save them")
 	}
 	return nil
 }
 
 // wouldLoseData completes advice, which ends with "save them".
-func (h *host) wouldLoseData(advice string) error {
-	if !h.running {
+func (j *joiner) wouldLoseData(advice string) error {
+	if !j.host.running {
 		advice += ", after starting the agent,"
 	}
 	return fmt.Errorf("this host's server has %s that would be lost. %s with `berth kv export >keys.json` and "+
 		"`berth snapshot save old.snap`, stop the agent, move %s/raft away and run this command "+
 		"again; then `berth kv import @keys.json` on a server brings the keys back",
-		problems.Names(h.status.UserData), advice, h.dataDir)
+		problems.Names(j.host.status.UserData), advice, j.host.dataDir)
 }
 
 // fits finds what the cluster would refuse after the restart.
@@ -333,18 +342,18 @@ func (p *plan) fits(c enroll.Cluster) error {
 }
 
 // awaitVote waits until a new server counts for the quorum. It is a member either way.
-func (h *host) awaitVote(ctx context.Context) {
-	s, _ := h.agent.Status(ctx) // no response: no vote
+func (j *joiner) awaitVote(ctx context.Context) {
+	s, _ := j.host.agent.Status(ctx) // no response: no vote
 	if !s.Voter {
-		h.say("Waiting until this server votes")
+		j.host.say("Waiting until this server votes")
 	}
-	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = h.agent.Status(ctx) {
+	for end := time.Now().Add(voterLimit); !s.Voter; s, _ = j.host.agent.Status(ctx) {
 		if time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
-			h.say("Warning: this server does not vote yet; `berth operator autopilot state` says why.")
+			j.host.say("Warning: this server does not vote yet; `berth operator autopilot state` says why.")
 			return
 		}
 	}
 	if s.Servers == 2 {
-		h.say("Two servers have no failure tolerance: add a third with -server.")
+		j.host.say("Two servers have no failure tolerance: add a third with -server.")
 	}
 }

@@ -43,7 +43,7 @@ var errNotRunning = errors.New("the agent does not run: start it, or name a back
 
 // recoverer is a run of Recover.
 type recoverer struct {
-	*host
+	host    *host
 	replace bool
 	former  []recovery.Host  // with the step Found, the other hosts of the lost cluster
 	backup  *recovery.Backup // nil: none
@@ -124,7 +124,7 @@ func (r *recoverer) decide(ctx context.Context, file string) (recovery.Plan, err
 	}
 	plan, err := r.look(ctx)
 	if file := r.newestBackup(); file != "" && (errors.Is(err, recovery.ErrNoData) || plan.Step == recovery.Found) {
-		r.say("No server has the data, but this host has the backup %s.", file)
+		r.host.say("No server has the data, but this host has the backup %s.", file)
 		return r.decideBackup(ctx, file)
 	}
 	return plan, err
@@ -134,23 +134,23 @@ func (r *recoverer) look(ctx context.Context) (recovery.Plan, error) {
 	if r.isUnused() {
 		return recovery.Decide(recovery.Survey{})
 	}
-	r.say("Looking at what is left. That takes 10 s, in case a server only restarts.")
+	r.host.say("Looking at what is left. That takes 10 s, in case a server only restarts.")
 	return recovery.Watch(ctx, func() (recovery.Survey, error) { return r.survey(ctx) }, recovery.Decide)
 }
 
 // startServer starts a stopped agent whose files may be the cluster's last. Only it can tell how far its log reaches.
 func (r *recoverer) startServer(ctx context.Context) error {
-	if r.running || r.credentials != nil && !r.hasRaft() {
+	if r.host.running || r.host.credentials != nil && !r.host.hasRaft() {
 		return nil
 	}
-	if r.service == nil {
+	if r.host.service == nil {
 		return errNotRunning
 	}
-	r.say("Starting %s", r.service)
-	if r.service.Do(ctx, "start") != nil {
+	r.host.say("Starting %s", r.host.service)
+	if r.host.service.Do(ctx, "start") != nil {
 		return r.cannotStart(ctx)
 	}
-	if err := r.readState(ctx); err != nil || r.running {
+	if err := r.host.readState(ctx); err != nil || r.host.running {
 		return err
 	}
 	return r.cannotStart(ctx)
@@ -158,21 +158,21 @@ func (r *recoverer) startServer(ctx context.Context) error {
 
 func (r *recoverer) cannotStart(ctx context.Context) error {
 	return fmt.Errorf("the agent does not start.%s\nIf its data is lost, run: berth recover %s",
-		r.service.Log(ctx), plain.Operand(cmp.Or(r.newestBackup(), "FILE")))
+		r.host.service.Log(ctx), plain.Operand(cmp.Or(r.newestBackup(), "FILE")))
 }
 
 // survey asks the agent, or else looks with this host's certificate.
 func (r *recoverer) survey(ctx context.Context) (s recovery.Survey, err error) {
-	for end := time.Now().Add(startupLimit); r.running; { // the agent may be starting again for an earlier run
-		err = r.agent.Admin.Get(ctx, recovery.PathSurvey, nil, &s)
+	for end := time.Now().Add(startupLimit); r.host.running; { // the agent may be starting again for an earlier run
+		err = r.host.agent.Admin.Get(ctx, recovery.PathSurvey, nil, &s)
 		if err == nil || errors.As(err, new(*client.StatusError)) || time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
 			return s, localagent.Refusal(err)
 		}
 	}
-	if r.credentials == nil {
+	if r.host.credentials == nil {
 		return s, errNotRunning
 	}
-	s, _, err = store.Visit(ctx, r.cfg.Store, r.credentials, nil)
+	s, _, err = store.Visit(ctx, r.host.cfg.Store, r.host.credentials, nil)
 	return s, err
 }
 
@@ -185,20 +185,20 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 			return err
 		}
 	}
-	r.say("")
+	r.host.say("")
 	for _, line := range shown.Lines {
-		r.say("%s", line)
+		r.host.say("%s", line)
 	}
-	if r.backup != nil && !r.running && r.status.Voter && r.inBackup() {
-		r.say("This server is stopped, and its own data may be newer. To keep that, run `berth recover` without a file.")
+	if r.backup != nil && !r.host.running && r.host.status.Voter && r.inBackup() {
+		r.host.say("This server is stopped, and its own data may be newer. To keep that, run `berth recover` without a file.")
 	}
 	if r.isForeign() {
-		r.say("The backup is of another cluster than this host: %s.", r.bothClusters())
+		r.host.say("The backup is of another cluster than this host: %s.", r.bothClusters())
 	}
 	if p != nil && p.data.Next != nil {
-		r.exporter().Announce(ctx, *p.data.Next, "the recovered cluster")
+		r.host.exporter().Announce(ctx, *p.data.Next, "the recovered cluster")
 	}
-	if err := r.Agree(); err != nil {
+	if err := r.host.Agree(); err != nil {
 		return err
 	}
 	if p == nil {
@@ -216,7 +216,7 @@ func (r *recoverer) carryOutRecovery(ctx context.Context, shown recovery.Plan, o
 		return err
 	}
 	out.Former = r.former
-	return r.becomeServer(ctx, p, recovery.Founding(r.status.Cluster, archive))
+	return r.becomeServer(ctx, p, recovery.Founding(r.host.status.Cluster, archive))
 }
 
 // unchanged looks once more, since the question may have waited for long.
@@ -242,16 +242,16 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 		return err
 	}
 	// The agent may stop before its response is out, so only a refusal counts.
-	if err := r.agent.Admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
-		return errors.Join(localagent.Refusal(err), os.Remove(datadir.Recovering.In(r.dataDir).Path))
+	if err := r.host.agent.Admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
+		return errors.Join(localagent.Refusal(err), os.Remove(datadir.Recovering.In(r.host.dataDir).Path))
 	}
 	for end := time.Now().Add(readyLimit); ; {
-		s, err := r.agent.Status(ctx)
+		s, err := r.host.agent.Status(ctx)
 		done := s.InPrimary
 		if step == recovery.Continue { // until the agent starts again, a leader would be one of the old servers
-			done = s.History != r.status.History || s.Peers == 0
+			done = s.History != r.host.status.History || s.Peers == 0
 		}
-		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.status.RootCLI) {
+		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.host.status.RootCLI) {
 			return nil
 		}
 		if time.Now().After(end) {
@@ -264,7 +264,7 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 }
 
 func (r *recoverer) mark(file *datadir.Spec) error {
-	root, err := os.OpenRoot(r.dataDir)
+	root, err := os.OpenRoot(r.host.dataDir)
 	if err != nil {
 		return err
 	}

@@ -21,11 +21,11 @@ import (
 
 // planEmpty starts a cluster with new secrets, since this host has no authority over the former one.
 func (r *recoverer) planEmpty(p *plan) error {
-	name := r.cfg.Node.Datacenter
-	if err := r.contradiction("primary_datacenter", name, "the new cluster has only"); err != nil {
+	name := r.host.cfg.Node.Datacenter
+	if err := r.host.contradiction("primary_datacenter", name, "the new cluster has only"); err != nil {
 		return err
 	}
-	p.file = r.withMember(p.file.With("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
+	p.file = r.host.withMember(p.file.With("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
 	if r.ownKey() == "" {
 		p.certify = func(context.Context) (*hostcert.Credentials, error) {
 			return recovery.NewAuthority(p.cfg.Node.Name, name, gossip.NewKey(), r.former)
@@ -36,17 +36,17 @@ func (r *recoverer) planEmpty(p *plan) error {
 
 // readRemains sets r.former, and returns the first state of the new cluster.
 func (r *recoverer) readRemains(ctx context.Context) (archive []byte, err error) {
-	if r.running {
-		admin := r.agent.Admin
+	if r.host.running {
+		admin := r.host.agent.Admin
 		err = errors.Join(admin.Get(ctx, recovery.PathOwn, nil, &archive), admin.Get(ctx, recovery.PathHosts, nil, &r.former))
 	} else {
 		var empty bytes.Buffer
-		err = store.SaveEmpty(&empty, r.cfg.Node.Datacenter)
+		err = store.SaveEmpty(&empty, r.host.cfg.Node.Datacenter)
 		archive = empty.Bytes()
 	}
 	r.addStoredHosts()
 	r.former = slices.DeleteFunc(r.former, func(h recovery.Host) bool {
-		return h.Node == r.cfg.Node.Name || r.credentials != nil && r.credentials.Roster.Removed(r.cfg.Node.Datacenter, h.Node)
+		return h.Node == r.host.cfg.Node.Name || r.host.credentials != nil && r.host.credentials.Roster.Removed(r.host.cfg.Node.Datacenter, h.Node)
 	})
 	slices.SortFunc(r.former, func(a, b recovery.Host) int { return strings.Compare(a.Node, b.Node) })
 	return archive, err
@@ -61,9 +61,9 @@ func (r *recoverer) addStoredHosts() {
 			r.former = append(r.former, recovery.Host{Node: node, Server: server, Address: ip})
 		}
 	}
-	if r.credentials != nil {
-		for _, h := range r.credentials.Roster.Hosts {
-			if h.Datacenter == r.cfg.Node.Datacenter {
+	if r.host.credentials != nil {
+		for _, h := range r.host.credentials.Roster.Hosts {
+			if h.Datacenter == r.host.cfg.Node.Datacenter {
 				add(h.Node, h.Addr, h.Server)
 			}
 		}
@@ -71,7 +71,7 @@ func (r *recoverer) addStoredHosts() {
 	if hasCatalog { // gossip's file also has the hosts that have left or were removed
 		return
 	}
-	for node, addr := range lastaddr.Members(datadir.LANMembers.In(r.dataDir).Path) {
+	for node, addr := range lastaddr.Members(datadir.LANMembers.In(r.host.dataDir).Path) {
 		add(node, addr, false)
 	}
 }

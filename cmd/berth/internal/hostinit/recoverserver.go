@@ -33,12 +33,12 @@ import (
 // newestBackup returns the path of this host's last scheduled backup, or "". If the host still knows its cluster, the
 // backups of others do not count.
 func (r *recoverer) newestBackup() string {
-	if r.cfg == nil {
+	if r.host.cfg == nil {
 		return ""
 	}
-	files, _ := backupfile.List(cmp.Or(r.cfg.Backup.Directory, backupfile.DefaultDir)) // after an error it has none
+	files, _ := backupfile.List(cmp.Or(r.host.cfg.Backup.Directory, backupfile.DefaultDir)) // after an error it has none
 	for _, f := range files {
-		if strings.HasPrefix(r.status.Cluster, f.Cluster) || r.status.Cluster == "" || r.isUnused() {
+		if strings.HasPrefix(r.host.status.Cluster, f.Cluster) || r.host.status.Cluster == "" || r.isUnused() {
 			return f.Path
 		}
 	}
@@ -47,8 +47,8 @@ func (r *recoverer) newestBackup() string {
 
 // isUnused reports whether this host runs the lone server that the package starts, and has nothing there.
 func (r *recoverer) isUnused() bool {
-	s := r.status
-	alone := r.cfg != nil && r.file == "" && r.cfg.Store.Server && len(r.cfg.Store.Join.LAN) == 0
+	s := r.host.status
+	alone := r.host.cfg != nil && r.host.file == "" && r.host.cfg.Store.Server && len(r.host.cfg.Store.Join.LAN) == 0
 	return alone && s.Peers+len(s.Members)+len(s.UserData)+len(s.Datacenters) == 0
 }
 
@@ -63,29 +63,29 @@ func (r *recoverer) decideBackup(ctx context.Context, file string) (recovery.Pla
 	if r.backup, err = store.ReadBackup(archive); err != nil {
 		return recovery.Plan{}, fmt.Errorf("%s is no usable backup: %w", file, err)
 	}
-	if r.credentials != nil {
-		r.backup.Learn(r.credentials.Roster)
+	if r.host.credentials != nil {
+		r.backup.Learn(r.host.credentials.Roster)
 	}
-	if s := r.status; !r.inBackup() && s.HasLeader && s.Peers+len(s.Members)+len(s.Datacenters) > 0 {
+	if s := r.host.status; !r.inBackup() && s.HasLeader && s.Peers+len(s.Members)+len(s.Datacenters) > 0 {
 		return recovery.Plan{}, fmt.Errorf("this host is in a working cluster with %s: use another host, or run `berth leave` "+
 			"first. `berth snapshot restore FILE` puts a backup into a running cluster",
 			problems.Names(slices.Concat(s.Members, s.Datacenters)))
 	}
-	if s := r.status; r.isForeign() && !r.replace && s.Server && s.Peers+len(s.UserData) > 0 {
+	if s := r.host.status; r.isForeign() && !r.replace && s.Server && s.Peers+len(s.UserData) > 0 {
 		return recovery.Plan{}, fmt.Errorf("%s is a backup of another cluster: %s. This server has its own cluster's data, "+
 			"perhaps the last copy. To recover that, run `berth recover` without a file. To set it aside for the backup, "+
 			"add -replace", file, r.bothClusters())
 	}
-	r.backup.Replaces = []string{r.status.History}
+	r.backup.Replaces = []string{r.host.status.History}
 	if r.backup.Cluster == "" && r.inBackup() {
-		r.backup.Cluster = r.status.Cluster
+		r.backup.Cluster = r.host.status.Cluster
 	}
-	r.say("Looking for the servers of %s. That takes 10 s, in case one only restarts.", r.backup.Datacenter)
+	r.host.say("Looking for the servers of %s. That takes 10 s, in case one only restarts.", r.backup.Datacenter)
 	return recovery.Watch(ctx, func() (recovery.Survey, error) { return r.surveyWithBackup(ctx) }, r.backup.Decide)
 }
 
 func (r *recoverer) needsPackage() error {
-	if r.cfg == nil {
+	if r.host.cfg == nil {
 		return errors.New("to recover from a backup or as a new cluster, this command must write " + ConfigDir + ", which this " +
 			"agent does not read: start an empty server instead, and run `berth snapshot restore FILE` there")
 	}
@@ -95,34 +95,34 @@ func (r *recoverer) needsPackage() error {
 // inBackup reports whether this host is a member of the backup's datacenter.
 func (r *recoverer) inBackup() bool {
 	b := r.backup
-	sameRoster := r.credentials != nil && b.Has(r.credentials.Roster)
-	sameCluster := b.Cluster != "" && b.Cluster == r.status.Cluster
-	return sameCluster || sameRoster && r.cfg.Node.Datacenter == b.Datacenter
+	sameRoster := r.host.credentials != nil && b.Has(r.host.credentials.Roster)
+	sameCluster := b.Cluster != "" && b.Cluster == r.host.status.Cluster
+	return sameCluster || sameRoster && r.host.cfg.Node.Datacenter == b.Datacenter
 }
 
 // isForeign reports whether this host belongs to a cluster that has nothing to do with the backup.
 func (r *recoverer) isForeign() bool {
-	if r.backup == nil || r.credentials == nil && (r.status.Cluster == "" || r.isUnused()) {
+	if r.backup == nil || r.host.credentials == nil && (r.host.status.Cluster == "" || r.isUnused()) {
 		return false
 	}
 	var roster *hostcert.Roster
-	if r.credentials != nil {
-		roster = r.credentials.Roster
+	if r.host.credentials != nil {
+		roster = r.host.credentials.Roster
 	}
-	return r.backup.Unrelated(r.status.History, r.cfg.Node.Datacenter, roster)
+	return r.backup.Unrelated(r.host.status.History, r.host.cfg.Node.Datacenter, roster)
 }
 
 func (r *recoverer) bothClusters() string {
 	return fmt.Sprintf("it is of %s with the cluster ID %s, and this host is in %s with the ID %s",
-		r.backup.Datacenter, cmp.Or(r.backup.Cluster, "unknown"), r.cfg.Node.Datacenter, cmp.Or(r.status.Cluster, "unknown"))
+		r.backup.Datacenter, cmp.Or(r.backup.Cluster, "unknown"), r.host.cfg.Node.Datacenter, cmp.Or(r.host.status.Cluster, "unknown"))
 }
 
 // surveyWithBackup adds what the backup's authority can find out to what this host's agent knows.
 func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, error) {
-	b, cfg := r.backup, r.cfg.Store
+	b, cfg := r.backup, r.host.cfg.Store
 	all := recovery.Survey{Node: cfg.NodeName, Datacenter: b.Datacenter}
 	// Without a roster, a backup from before 0.4.0 does not show whether it is of this host's cluster.
-	if r.running && !r.hasLeft() && (r.inBackup() || b.Roster == nil && !r.status.HasLeader) {
+	if r.host.running && !r.host.hasLeft() && (r.inBackup() || b.Roster == nil && !r.host.status.HasLeader) {
 		own, err := r.survey(ctx)
 		if err != nil {
 			return all, err
@@ -130,7 +130,7 @@ func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, erro
 		all.Add(own.Servers)
 	}
 	if b.Roster != nil {
-		visitor, err := b.Visitor(cfg.NodeName, r.credentials)
+		visitor, err := b.Visitor(cfg.NodeName, r.host.credentials)
 		if err != nil {
 			return all, err
 		}
@@ -156,7 +156,7 @@ func (r *recoverer) planServer() (p *plan, err error) {
 	if err := r.needsPackage(); err != nil {
 		return nil, err
 	}
-	if r.service == nil && r.running {
+	if r.host.service == nil && r.host.running {
 		return nil, errNoUnit
 	}
 	p = &plan{data: &datamove.Change{Patterns: datamove.Membership, Prefix: recovery.KeptPrefix}}
@@ -170,13 +170,13 @@ func (r *recoverer) planServer() (p *plan, err error) {
 		keep(datadir.Replica.Name)
 		keep(datadir.Peers.Name)
 	}
-	if r.hasRaft() && !r.isUnused() {
+	if r.host.hasRaft() && !r.isUnused() {
 		p.data.Next = &recovery.Baseline{Rows: recovery.Inventory{}}
 		if b := r.backup; b != nil {
-			p.data.Next = &recovery.Baseline{Since: clusterid.Parted(r.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
+			p.data.Next = &recovery.Baseline{Since: clusterid.Parted(r.host.status.History, b.NewID(b.Cluster)).Index, Rows: b.Rows}
 		}
 	}
-	p.file = r.withRole(r.file, true, 1).Without("retry_join").Without("retry_join_wan")
+	p.file = r.host.withRole(r.host.file, true, 1).Without("retry_join").Without("retry_join_wan")
 	if r.backup == nil {
 		err = r.planEmpty(p)
 	} else {
@@ -185,7 +185,7 @@ func (r *recoverer) planServer() (p *plan, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.file, p.cfg, err = r.withAddress(p.file, netip.Addr{}); err == nil && !r.running {
+	if p.file, p.cfg, err = r.host.withAddress(p.file, netip.Addr{}); err == nil && !r.host.running {
 		err = portcheck.Free(p.cfg)
 	}
 	return p, err
@@ -193,29 +193,29 @@ func (r *recoverer) planServer() (p *plan, err error) {
 
 // ownKey is the gossip key of a host without a certificate, or "".
 func (r *recoverer) ownKey() string {
-	if r.credentials != nil {
+	if r.host.credentials != nil {
 		return ""
 	}
-	return cmp.Or(r.keyringKey(), r.cfg.Store.EncryptKey)
+	return cmp.Or(r.host.keyringKey(), r.host.cfg.Store.EncryptKey)
 }
 
 func (r *recoverer) planBackup(p *plan) error {
 	b, key := r.backup, ""
-	if err := r.contradiction("datacenter", b.Datacenter, "the backup is of"); err != nil {
+	if err := r.host.contradiction("datacenter", b.Datacenter, "the backup is of"); err != nil {
 		return err
 	}
 	switch {
 	case b.Roster != nil:
 		p.certify = func(context.Context) (*hostcert.Credentials, error) {
-			return b.Certify(p.cfg.Node.Name, r.credentials, gossip.NewKey())
+			return b.Certify(p.cfg.Node.Name, r.host.credentials, gossip.NewKey())
 		}
 	case r.ownKey() != "":
 		key = r.ownKey()
 	case b.Primary != b.Datacenter:
 		return fmt.Errorf("the backup lacks the keys that %s shares with %s: run `berth init -join TOKEN -datacenter %[1]s` "+
 			"with a token from there, and then `berth snapshot restore FILE`", b.Datacenter, b.Primary)
-	case b.ACLMode == berth.ACLDeny && !hasOwnCertificates(r.cfg):
-		r.say("The backup has no gossip key, and this host has none, so every host will have to join again. " +
+	case b.ACLMode == berth.ACLDeny && !hasOwnCertificates(r.host.cfg):
+		r.host.say("The backup has no gossip key, and this host has none, so every host will have to join again. " +
 			"To avoid that, first copy the setting encrypt from one of them.")
 		p.certify = p.newAuthority
 	default:
@@ -223,7 +223,7 @@ func (r *recoverer) planBackup(p *plan) error {
 			"the setting encrypt from another host. If that cluster has no key, start an empty server with its " +
 			"configuration, and run `berth snapshot restore FILE`")
 	}
-	p.file = r.withMember(p.file, key, b.ACLMode, true).With("datacenter", b.Datacenter).With("primary_datacenter", b.Primary)
+	p.file = r.host.withMember(p.file, key, b.ACLMode, true).With("datacenter", b.Datacenter).With("primary_datacenter", b.Primary)
 	return nil
 }
 
@@ -239,18 +239,18 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if err := r.mark(datadir.RecoveryBegun); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	defer func() { _ = os.Remove(datadir.RecoveryBegun.In(r.dataDir).Path) }() // it only adds to an error's text
+	defer func() { _ = os.Remove(datadir.RecoveryBegun.In(r.host.dataDir).Path) }() // it only adds to an error's text
 	t := &transaction{host: r.host, plan: p}
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
-	if kept := filepath.Join(r.dataDir, p.data.Aside); exists(kept) {
-		r.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
+	if kept := filepath.Join(r.host.dataDir, p.data.Aside); exists(kept) {
+		r.host.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
 	}
-	r.status.Peers = 0
-	r.noteBackups(p)
-	if r.service == nil {
-		r.sayHowToStart("Then run this command again: it names the hosts that are back.")
+	r.host.status.Peers = 0
+	r.host.noteBackups(p)
+	if r.host.service == nil {
+		r.host.sayHowToStart("Then run this command again: it names the hosts that are back.")
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ const leaveLimit = 25 * time.Second
 
 // transaction applies a plan, and remembers the way back.
 type transaction struct {
-	*host
+	host *host
 	*plan
 	undo      []func() error // of the configuration
 	restarted bool
@@ -38,34 +38,34 @@ func (t *transaction) run(ctx context.Context) error {
 	}
 	change := func(*os.Root) error { return nil }
 	if t.data != nil {
-		change = func(root *os.Root) error { return t.data.Apply(root, t.owner) }
+		change = func(root *os.Root) error { return t.data.Apply(root, t.host.owner) }
 	}
 	switch {
-	case t.service == nil && t.running:
-		root, err := os.OpenRoot(t.dataDir)
+	case t.host.service == nil && t.host.running:
+		root, err := os.OpenRoot(t.host.dataDir)
 		if err != nil {
 			return err
 		}
 		return errors.Join(change(root), root.Close()) // it is harmless
-	case t.service == nil:
+	case t.host.service == nil:
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		return datamove.WhenUnused(ctx, t.dataDir, change)
+		return datamove.WhenUnused(ctx, t.host.dataDir, change)
 	}
-	t.step("Restarting %s", t.service)
+	t.host.step("Restarting %s", t.host.service)
 	t.restarted = true
-	if err := datamove.RestartAround(ctx, t.service, t.dataDir, change); err != nil {
+	if err := datamove.RestartAround(ctx, t.host.service, t.host.dataDir, change); err != nil {
 		return err
 	}
-	return t.await(ctx, t.plan)
+	return t.host.await(ctx, t.plan)
 }
 
 func (t *transaction) writeFiles() error {
-	isNew := t.isNew()
-	if err := t.mkdir(t.dataDir, t.owner.UID, 0o700); err != nil {
+	isNew := t.host.isNew()
+	if err := t.mkdir(t.host.dataDir, t.host.owner.UID, 0o700); err != nil {
 		return err
 	}
-	if err := t.mkdir(t.confDir, 0, 0o750); err != nil {
+	if err := t.mkdir(t.host.confDir, 0, 0o750); err != nil {
 		return err
 	}
 	if err := t.makeBackupDir(); err != nil {
@@ -79,10 +79,10 @@ func (t *transaction) writeFiles() error {
 	if err := t.write(FileName, string(t.plan.file), string(t.host.file)); err != nil {
 		return err
 	}
-	if t.confDir != ConfigDir {
+	if t.host.confDir != ConfigDir {
 		return nil
 	}
-	if socket := filepath.Join(t.dataDir, enroll.CLISocket); t.dataDir != DataDir {
+	if socket := filepath.Join(t.host.dataDir, enroll.CLISocket); t.host.dataDir != DataDir {
 		if os.Symlink(socket, SocketLink) == nil { // else it is there
 			t.undo = append(t.undo, func() error { return os.Remove(SocketLink) })
 		}
@@ -92,8 +92,8 @@ func (t *transaction) writeFiles() error {
 
 // checkOverrides finds files that sort after that of init and take its settings back.
 func (t *transaction) checkOverrides() error {
-	src := t.sources
-	src.Dirs = []string{t.confDir}
+	src := t.host.sources
+	src.Dirs = []string{t.host.confDir}
 	actual, err := options.Load(src)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ var decisive = []string{
 }
 
 func (t *transaction) mkdir(dir string, uid int, mode os.FileMode) error {
-	made, err := t.owner.Mkdir(dir, uid, mode)
+	made, err := t.host.owner.Mkdir(dir, uid, mode)
 	if made {
 		t.undo = append(t.undo, func() error {
 			_ = os.Remove(dir) // unless an agent has used it
@@ -130,16 +130,16 @@ func (t *transaction) write(name, text, before string) error {
 	if text == before {
 		return nil
 	}
-	path := filepath.Join(t.confDir, name)
-	if err := t.owner.WriteConfig(path, text); err != nil {
+	path := filepath.Join(t.host.confDir, name)
+	if err := t.host.owner.WriteConfig(path, text); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	t.say("Wrote %s", path)
+	t.host.say("Wrote %s", path)
 	t.undo = append(t.undo, func() error {
 		if before == "" {
 			return os.Remove(path)
 		}
-		return t.owner.WriteConfig(path, before)
+		return t.host.owner.WriteConfig(path, before)
 	})
 	return nil
 }
@@ -149,10 +149,10 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 	if ctx.Err() != nil {
 		cause = errors.New("interrupted")
 	} else if t.restarted {
-		cause = fmt.Errorf("%w%s", cause, t.service.Log(ctx))
+		cause = fmt.Errorf("%w%s", cause, t.host.service.Log(ctx))
 	}
 	ctx = context.WithoutCancel(ctx)
-	t.step("Undoing the changes")
+	t.host.step("Undoing the changes")
 	var errs []error
 	for _, undo := range slices.Backward(t.undo) {
 		errs = append(errs, undo())
@@ -160,7 +160,7 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 	errs = append(errs, t.restoreAgent(ctx))
 	if t.certified && t.uncertify != nil { // last, because the agent needs its certificate to leave
 		if err := t.uncertify(ctx); err != nil {
-			t.say("Warning: the cluster still lists this host's unused certificate. The next join replaces it.")
+			t.host.say("Warning: the cluster still lists this host's unused certificate. The next join replaces it.")
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -181,13 +181,13 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	}
 	limit := time.Second
 	// Without a leave, the cluster would wait for this host for days, or count it for its quorum.
-	if t.restarted && t.enters && t.agent.Leave(ctx) {
+	if t.restarted && t.enters && t.host.agent.Leave(ctx) {
 		limit = leaveLimit
 	}
 	if !undone {
 		stopping, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		err := datamove.WhenUnused(stopping, t.dataDir, undo)
+		err := datamove.WhenUnused(stopping, t.host.dataDir, undo)
 		if err != nil && !(t.restarted && errors.Is(err, datamove.ErrInUse)) {
 			return err
 		}
@@ -195,12 +195,12 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if !t.restarted {
 		return nil
 	}
-	if _, err := os.Stat(t.dataDir); err != nil {
-		return t.service.Do(ctx, "stop")
+	if _, err := os.Stat(t.host.dataDir); err != nil {
+		return t.host.service.Do(ctx, "stop")
 	}
-	err := datamove.RestartAround(ctx, t.service, t.dataDir, undo)
-	if !t.running && undone {
-		return t.service.Do(ctx, "stop")
+	err := datamove.RestartAround(ctx, t.host.service, t.host.dataDir, undo)
+	if !t.host.running && undone {
+		return t.host.service.Do(ctx, "stop")
 	}
 	return err
 }
@@ -211,7 +211,7 @@ func (t *transaction) stageFiles(ctx context.Context) error {
 	if t.certify == nil && t.stage == nil {
 		return nil
 	}
-	dir, err := os.MkdirTemp(t.confDir, ".init-")
+	dir, err := os.MkdirTemp(t.host.confDir, ".init-")
 	if err != nil {
 		return err
 	}
