@@ -75,7 +75,7 @@ func (h *host) withAddress(f conffile.Text, routed netip.Addr) (conffile.Text, *
 	case err != nil:
 		const ofAgent = "set bind_addr or advertise_addr to the one that other hosts reach"
 		return f, nil, errors.New(strings.ReplaceAll(err.Error(), ofAgent, portcheck.AdvertiseRemedy))
-	case cfg.Addrs.Advertise.IsLoopback() && !routed.IsLoopback():
+	case cfg.Addrs.Advertise.IsLoopback() && !routed.IsLoopback() && !h.machine.loopback:
 		return f, nil, fmt.Errorf("the configuration has the address %s, which only this host "+
 			"reaches: %s", cfg.Addrs.Advertise, portcheck.AdvertiseRemedy)
 	case !sockets.IsHost(cfg.Addrs.Advertise):

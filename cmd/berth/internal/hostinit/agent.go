@@ -75,7 +75,7 @@ func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Write
 	case cfg.Dev, token == nil && !enrolled(cfg.Node.DataDir):
 		return nil
 	}
-	h := &host{Options: Options{Out: out}, settings: settings{sources: *src}}
+	h := &host{Options: Options{Out: out, machine: thisMachine}, settings: settings{sources: *src, inData: true}}
 	if err := h.readConfig(); err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (j *joiner) enrolledFile(p *plan) conffile.Text {
 	if p.federation != nil {
 		expect = 1
 	}
-	if j.host.confDir == ConfigDir { // where `berth init` works too
+	if !j.host.inData { // where `berth init` works too
 		return j.host.withRole(j.host.file, j.server, expect)
 	}
 	// The role stays with the command line, so that the next start may change it.

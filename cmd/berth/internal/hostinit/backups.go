@@ -12,7 +12,6 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/internal/datadir"
-	"berth/internal/datadir/backupfile"
 )
 
 const backupKey = "backup.directory"
@@ -21,13 +20,13 @@ const backupKey = "backup.directory"
 // client, which would warn of the setting.
 func (h *host) withBackups(f conffile.Text, server bool) conffile.Text {
 	with := func(dir string) conffile.Text { return f.With("backup", map[string]string{"directory": dir}) }
-	switch byInit := f == with(backupfile.DefaultDir) || f == with(h.backupsInData()); {
+	switch byInit := f == with(h.machine.backupDir) || f == with(h.backupsInData()); {
 	case byInit && !server:
 		return f.Without("backup")
 	case !server, f.Has("backup"), h.choseBackups() && !h.file.Has("backup"): // else the choice was init's
 		return f
-	case h.confDir == ConfigDir && h.mayWrite(backupfile.DefaultDir):
-		return with(backupfile.DefaultDir)
+	case !h.inData && h.mayWrite(h.machine.backupDir):
+		return with(h.machine.backupDir)
 	}
 	return with(h.backupsInData())
 }
@@ -66,10 +65,10 @@ func (s *settings) backupDir(p *plan) string {
 // makeBackupDir is for a host without the package: the agent may not create the directory, and the unit makes it
 // writable only if it exists at the start.
 func (t *transaction) makeBackupDir() error {
-	if t.host.backupDir(t.plan) != backupfile.DefaultDir {
+	if t.host.backupDir(t.plan) != t.host.machine.backupDir {
 		return nil
 	}
-	return t.mkdir(backupfile.DefaultDir, t.host.owner.UID, 0o700)
+	return t.mkdir(t.host.machine.backupDir, t.host.owner.UID, 0o700)
 }
 
 // noteBackups is for a lone server, with whose disk all would be lost.

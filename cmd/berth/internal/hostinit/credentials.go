@@ -3,8 +3,8 @@ package hostinit
 import (
 	"context"
 	"log/slog"
-	"os"
 
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/daemon/options"
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
@@ -63,7 +63,7 @@ func (j *joiner) planCertificate(p *plan, t jointoken.Token, c enroll.Cluster) {
 
 // keyringKey is the primary key in the data directory, which wins over the option encrypt.
 func (h *host) keyringKey() string {
-	root, err := os.OpenRoot(h.dataDir)
+	root, err := hostfs.OpenRoot(h.dataDir)
 	if err != nil {
 		return ""
 	}

@@ -3,9 +3,9 @@ package hostinit
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 )
@@ -43,7 +43,7 @@ func (j *joiner) checkMove(c enroll.Cluster) error {
 	if !joined || s.Removed || c.KeyRevoked || j.host.hasLeft() || j.datacenter != "" || named == c.Datacenter {
 		return nil
 	}
-	if j.host.confDir != ConfigDir && j.host.file != "" { // an agent that enrols itself has not read that file yet
+	if j.host.inData && j.host.file != "" { // an agent that enrols itself has not read that file yet
 		var err error
 		if cfg, err = j.host.load(j.host.file); err != nil {
 			return err
@@ -67,7 +67,7 @@ func (j *joiner) checkMove(c enroll.Cluster) error {
 
 // finishDatacenter lets the other datacenters pin this one, which can no longer be undone, and says what is left to do.
 func (j *joiner) finishDatacenter(p *plan) {
-	_ = os.Remove(filepath.Join(j.host.dataDir, enroll.NewClusterFile)) // else the agent does, minutes later
+	_ = hostfs.Remove(filepath.Join(j.host.dataDir, enroll.NewClusterFile)) // else the agent does, minutes later
 	f, node := p.federation, p.cfg.Node
 	if !f.replaces {
 		j.host.say("%s is a server of datacenter %s, at %s. %[2]s and %[4]s share their ACLs, and resolve each other's names.",

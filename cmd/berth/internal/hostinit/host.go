@@ -28,7 +28,6 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/datadir/lastaddr"
 	"berth/internal/host/platform"
-	"berth/internal/host/runner"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/store"
@@ -47,9 +46,6 @@ const startupLimit = 30 * time.Second // for an agent that is starting when init
 
 var errNoUnit = errors.New("the agent is running, and no systemd unit berth.service can restart it: stop it, and run this command again")
 
-// programs runs systemctl, and lists the firewall's rules.
-var programs = runner.System{Limit: runner.JobLimit}
-
 // Options are the choices of the user.
 type Options struct {
 	Out        io.Writer
@@ -60,7 +56,8 @@ type Options struct {
 	DryRun     bool
 	Agree      func() error // asks whether to go on, after a loss was shown; nil goes on with a join
 
-	mayReplaceData bool // so an agent that cannot start with it counts as stopped
+	machine        *machine // nil: thisMachine
+	mayReplaceData bool     // so an agent that cannot start with it counts as stopped
 }
 
 // Result says where a run without an error has ended.
@@ -85,7 +82,7 @@ type host struct {
 	status  enroll.Status
 }
 
-func (h *host) say(format string, args ...any) { fmt.Fprintf(h.Out, format+"\n", args...) }
+func (h *host) say(format string, args ...any) { _, _ = fmt.Fprintf(h.Out, format+"\n", args...) }
 
 // step is say for a detail.
 func (h *host) step(format string, args ...any) {
@@ -94,24 +91,26 @@ func (h *host) step(format string, args ...any) {
 
 // open looks at a host whose agent reads ConfigDir. release lets the next init begin.
 func open(ctx context.Context, o Options) (h *host, release func(), err error) {
-	if os.Geteuid() != 0 {
+	m := cmp.Or(o.machine, thisMachine)
+	if m == thisMachine && os.Geteuid() != 0 {
 		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
 	}
-	h = &host{Options: o, settings: settings{confDir: ConfigDir}, service: supervisor.Find(ctx, programs)}
+	o.machine = m
+	h = &host{Options: o, settings: settings{confDir: m.configDir}, service: m.findService(ctx, m.programs)}
 	if h.service != nil {
 		h.sources.Environ = h.service.Environ(ctx)
 	}
 	release = func() {}
-	switch dir, err := os.Open(ConfigDir); {
+	switch dir, err := os.Open(h.confDir); {
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return nil, nil, err
 	case syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == syscall.EWOULDBLOCK:
-		dir.Close()
+		_ = dir.Close()
 		return nil, nil, errors.New("another `berth init` is running on this host: wait for its end")
 	default:
-		h.sources.Dirs = []string{ConfigDir}
-		release = func() { dir.Close() }
+		h.sources.Dirs = []string{h.confDir}
+		release = func() { _ = dir.Close() }
 	}
 	if err = h.readConfig(); err == nil {
 		err = h.readState(ctx)
@@ -131,7 +130,7 @@ func (h *host) readConfig() (err error) {
 		return err
 	}
 	h.owner = hostfs.FindOwner(h.dataDir, h.confDir)
-	h.agent = localagent.In(h.dataDir)
+	h.agent = h.machine.agentIn(h.dataDir)
 	h.credentials = h.readCredentials()
 	if h.confDir == "" {
 		return nil
@@ -142,7 +141,7 @@ func (h *host) readConfig() (err error) {
 // readState asks the agent, or else reads its data.
 func (h *host) readState(ctx context.Context) (err error) {
 	if h.mayReplaceData {
-		if err := refuseFullDisk(h.dataDir); err != nil {
+		if err := hostfs.RefuseFullDisk(h.dataDir); err != nil {
 			return err
 		}
 	}
@@ -184,7 +183,7 @@ func (h *host) readState(ctx context.Context) (err error) {
 // isNew reports whether the host has neither a configuration nor data.
 func (h *host) isNew() bool {
 	// A container's files come with it, and say nothing about its past.
-	configured := h.confDir == ConfigDir && len(h.cfg.Files) > 0
+	configured := !h.inData && len(h.cfg.Files) > 0
 	return !configured && !h.hasStarted()
 }
 
@@ -205,7 +204,7 @@ func (h *host) exporter() salvage.Exporter {
 }
 
 func (h *host) ports() portcheck.Checker {
-	k := portcheck.Checker{Programs: programs, Say: h.say, Step: h.step}
+	k := portcheck.Checker{Programs: h.machine.programs, Say: h.say, Step: h.step}
 	if h.running {
 		k.Running = h.cfg
 	}

@@ -148,12 +148,13 @@ func (j *joiner) planJoin(ctx context.Context, t jointoken.Token) (*plan, error)
 		j.keepRole()
 		return again, nil
 	}
-	switch replaced := clusterid.Relate(j.host.status.Cluster, t.Cluster) == clusterid.Forked; {
+	replaced := clusterid.Relate(j.host.status.Cluster, t.Cluster) == clusterid.Forked
+	switch foreign := j.host.status.Cluster != t.Cluster && !replaced; {
 	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
 		j.enrollErr = err
 		j.keepRole()
 		return again, nil
-	case err != nil && j.host.status.Cluster != t.Cluster && !replaced && j.datacenter == "" && !j.host.lostCredentials() && ctx.Err() == nil:
+	case err != nil && foreign && j.datacenter == "" && !j.host.lostCredentials() && ctx.Err() == nil:
 		return nil, cmp.Or(j.mayLeaveBehind(t.Cluster), err) // a new token would not help
 	case err != nil:
 		return nil, err
@@ -257,7 +258,7 @@ func (j *joiner) planSettings(ctx context.Context, p *plan, t jointoken.Token, c
 	if c.HostCertificates {
 		j.planCertificate(p, t, c)
 	}
-	return j.host.ports().Check(ctx, t, c, p.cfg)
+	return j.host.machine.checkPorts(j.host.ports(), ctx, t, c, p.cfg)
 }
 
 func (j *joiner) withCluster(p *plan, c enroll.Cluster) conffile.Text {

@@ -6,15 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/datadir"
-	"berth/internal/datadir/disk"
 	"berth/internal/join/recovery"
 	"berth/internal/text/plain"
 	"berth/store"
@@ -61,7 +60,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	out := Recovered{Step: plan.Step, Admin: h.agent.Admin, mark: datadir.Recovering.In(h.dataDir).Path}
 	switch {
 	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.agent.HasLeader(ctx):
-		_ = os.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if that run has left it
+		_ = hostfs.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if that run has left it
 		h.say("The recovery that was interrupted here has succeeded.")
 	case err != nil:
 		return out, err
@@ -80,7 +79,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 }
 
 // End follows the last output of a recovery. Until then, another run only repeats that output.
-func (r Recovered) End() { _ = os.Remove(r.mark) } // else the next run does
+func (r Recovered) End() { _ = hostfs.Remove(r.mark) } // else the next run does
 
 // HasAgent reports whether an agent runs with a data directory.
 func HasAgent(dataDir string) bool { return dataDir != "" && datamove.InUse(datadir.Current(dataDir)) }
@@ -92,26 +91,13 @@ func openToRecover(ctx context.Context, o RecoverOptions) (h *host, release func
 	}
 	h = &host{Options: o.Options, dataDir: datadir.Current(o.DataDir), running: true}
 	h.agent = localagent.In(h.dataDir)
-	if err := refuseFullDisk(h.dataDir); err != nil {
+	if err := hostfs.RefuseFullDisk(h.dataDir); err != nil {
 		return nil, nil, err
 	}
 	if h.status, err = h.agent.Status(ctx); err != nil {
 		return nil, nil, fmt.Errorf("no agent responds in %s: start it, and run this command as root or as its user: %w", h.dataDir, err)
 	}
 	return h, func() {}, nil
-}
-
-// refuseFullDisk tries a write. Every recovery needs one, and on a full disk an agent may lack the socket at which to say so.
-func refuseFullDisk(dir string) error {
-	f, err := os.CreateTemp(dir, ".probe-")
-	if err == nil {
-		_, err = f.Write(make([]byte, 4096))
-		err = errors.Join(err, f.Close(), os.Remove(f.Name()))
-	}
-	if !disk.Full(err) {
-		return nil
-	}
-	return fmt.Errorf("the disk is full or read-only at %s: free some space or mount it for writing, and the agent continues by itself", dir)
 }
 
 // decide watches the cluster until it is clear what is left.
@@ -165,7 +151,8 @@ func (r *recoverer) cannotStart(ctx context.Context) error {
 func (r *recoverer) survey(ctx context.Context) (s recovery.Survey, err error) {
 	for end := time.Now().Add(startupLimit); r.host.running; { // the agent may be starting again for an earlier run
 		err = r.host.agent.Admin.Get(ctx, recovery.PathSurvey, nil, &s)
-		if err == nil || errors.As(err, new(*client.StatusError)) || time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
+		responded := err == nil || errors.As(err, new(*client.StatusError))
+		if responded || time.Now().After(end) || backoff.Sleep(ctx, localagent.PollEvery) != nil {
 			return s, localagent.Refusal(err)
 		}
 	}
@@ -243,7 +230,7 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 	}
 	// The agent may stop before its response is out, so only a refusal counts.
 	if err := r.host.agent.Admin.Call(ctx, http.MethodPost, recovery.PathStep, nil, step, nil); errors.As(err, new(*client.StatusError)) {
-		return errors.Join(localagent.Refusal(err), os.Remove(datadir.Recovering.In(r.host.dataDir).Path))
+		return errors.Join(localagent.Refusal(err), hostfs.Remove(datadir.Recovering.In(r.host.dataDir).Path))
 	}
 	for end := time.Now().Add(readyLimit); ; {
 		s, err := r.host.agent.Status(ctx)
@@ -264,7 +251,7 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 }
 
 func (r *recoverer) mark(file *datadir.Spec) error {
-	root, err := os.OpenRoot(r.host.dataDir)
+	root, err := hostfs.OpenRoot(r.host.dataDir)
 	if err != nil {
 		return err
 	}

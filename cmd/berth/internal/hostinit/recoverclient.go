@@ -45,8 +45,9 @@ func (r *recoverer) readRemains(ctx context.Context) (archive []byte, err error)
 		archive = empty.Bytes()
 	}
 	r.addStoredHosts()
+	node, own := r.host.cfg.Node, r.host.credentials
 	r.former = slices.DeleteFunc(r.former, func(h recovery.Host) bool {
-		return h.Node == r.host.cfg.Node.Name || r.host.credentials != nil && r.host.credentials.Roster.Removed(r.host.cfg.Node.Datacenter, h.Node)
+		return h.Node == node.Name || own != nil && own.Roster.Removed(node.Datacenter, h.Node)
 	})
 	slices.SortFunc(r.former, func(a, b recovery.Host) int { return strings.Compare(a.Node, b.Node) })
 	return archive, err

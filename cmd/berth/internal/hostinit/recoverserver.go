@@ -16,6 +16,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/portcheck"
 	"berth/internal/datadir"
 	"berth/internal/datadir/backupfile"
@@ -36,7 +37,7 @@ func (r *recoverer) newestBackup() string {
 	if r.host.cfg == nil {
 		return ""
 	}
-	files, _ := backupfile.List(cmp.Or(r.host.cfg.Backup.Directory, backupfile.DefaultDir)) // after an error it has none
+	files, _ := backupfile.List(cmp.Or(r.host.cfg.Backup.Directory, r.host.machine.backupDir)) // after an error it has none
 	for _, f := range files {
 		if strings.HasPrefix(r.host.status.Cluster, f.Cluster) || r.host.status.Cluster == "" || r.isUnused() {
 			return f.Path
@@ -239,7 +240,7 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if err := r.mark(datadir.RecoveryBegun); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	defer func() { _ = os.Remove(datadir.RecoveryBegun.In(r.host.dataDir).Path) }() // it only adds to an error's text
+	defer func() { _ = hostfs.Remove(datadir.RecoveryBegun.In(r.host.dataDir).Path) }() // it only adds to an error's text
 	t := &transaction{host: r.host, plan: p}
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)

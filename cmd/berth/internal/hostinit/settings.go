@@ -24,6 +24,7 @@ const FileName = enroll.ConfigFile
 type settings struct {
 	sources options.Sources // of the agent
 	confDir string          // where the files of init go
+	inData  bool            // confDir is in the data directory, as for an agent that enrols itself
 	cfg     *options.Config // with made-up values where an agent would refuse to start
 	set     []string        // keys of cfg that differ from the defaults
 	file    conffile.Text   // that init has written before; "": none
@@ -106,7 +107,7 @@ func (s *settings) checkDatacenter(named, ofToken string) error {
 	}
 	name, _ := s.cfg.UserSetting("datacenter")
 	flags := "-datacenter " + name
-	if s.confDir != ConfigDir {
+	if s.inData {
 		flags = "-server -bootstrap-expect 1"
 	}
 	return fmt.Errorf("%w, or use a token from a server of %s. If this host is to be the first one there, add %s",

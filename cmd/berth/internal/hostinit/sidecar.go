@@ -32,7 +32,7 @@ func Sidecar(ctx context.Context, environ []string, token Tokens, out io.Writer)
 	if err := cmp.Or(os.Chmod(ConfigDir, 0o750), os.Chmod(DataDir, 0o700), os.Chmod(backupfile.DefaultDir, 0o700)); err != nil {
 		return fmt.Errorf("%w: set `user: \"0:0\"`, and mount the directory without :ro", err)
 	}
-	h := &host{Options: Options{Out: out}, settings: settings{confDir: ConfigDir}}
+	h := &host{Options: Options{Out: out, machine: thisMachine}, settings: settings{confDir: ConfigDir}}
 	h.sources.Dirs, h.sources.Environ = []string{ConfigDir}, environ
 	if h.readConfig() != nil {
 		return nil // the agent reports it

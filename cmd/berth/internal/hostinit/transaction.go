@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/join/enroll"
@@ -36,13 +37,13 @@ func (t *transaction) run(ctx context.Context) error {
 	if t.founds {
 		t.allowNewCluster()
 	}
-	change := func(*os.Root) error { return nil }
+	change := func(hostfs.Root) error { return nil }
 	if t.data != nil {
-		change = func(root *os.Root) error { return t.data.Apply(root, t.host.owner) }
+		change = func(root hostfs.Root) error { return t.data.Apply(root, t.host.owner) }
 	}
 	switch {
 	case t.host.service == nil && t.host.running:
-		root, err := os.OpenRoot(t.host.dataDir)
+		root, err := hostfs.OpenRoot(t.host.dataDir)
 		if err != nil {
 			return err
 		}
@@ -79,12 +80,13 @@ func (t *transaction) writeFiles() error {
 	if err := t.write(FileName, string(t.plan.file), string(t.host.file)); err != nil {
 		return err
 	}
-	if t.host.confDir != ConfigDir {
+	if t.host.inData {
 		return nil
 	}
 	if socket := filepath.Join(t.host.dataDir, enroll.CLISocket); t.host.dataDir != DataDir {
-		if os.Symlink(socket, SocketLink) == nil { // else it is there
-			t.undo = append(t.undo, func() error { return os.Remove(SocketLink) })
+		link := filepath.Join(t.host.confDir, filepath.Base(SocketLink))
+		if hostfs.Symlink(socket, link) == nil { // else it is there
+			t.undo = append(t.undo, func() error { return hostfs.Remove(link) })
 		}
 	}
 	return t.checkOverrides()
@@ -118,7 +120,7 @@ func (t *transaction) mkdir(dir string, uid int, mode os.FileMode) error {
 	made, err := t.host.owner.Mkdir(dir, uid, mode)
 	if made {
 		t.undo = append(t.undo, func() error {
-			_ = os.Remove(dir) // unless an agent has used it
+			_ = hostfs.Remove(dir) // unless an agent has used it
 			return nil
 		})
 	}
@@ -137,7 +139,7 @@ func (t *transaction) write(name, text, before string) error {
 	t.host.say("Wrote %s", path)
 	t.undo = append(t.undo, func() error {
 		if before == "" {
-			return os.Remove(path)
+			return hostfs.Remove(path)
 		}
 		return t.host.owner.WriteConfig(path, before)
 	})
@@ -172,7 +174,7 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 // restoreAgent follows the return of the former configuration.
 func (t *transaction) restoreAgent(ctx context.Context) error {
 	undone := t.data == nil || t.data.Aside == ""
-	undo := func(root *os.Root) error {
+	undo := func(root hostfs.Root) error {
 		if undone {
 			return nil
 		}
@@ -206,36 +208,20 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 }
 
 // stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.
-// They are first saved elsewhere, because root follows no path that the agent's user controls.
 func (t *transaction) stageFiles(ctx context.Context) error {
 	if t.certify == nil && t.stage == nil {
 		return nil
 	}
-	dir, err := os.MkdirTemp(t.host.confDir, ".init-")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.RemoveAll(dir) }() // only its owner can read it
-	if err := t.saveCredentials(ctx, dir); err != nil {
-		return err
-	}
-	if t.stage != nil {
-		if err := t.stage(dir); err != nil {
+	files, err := hostfs.Stage(t.host.confDir, func(dir string) error {
+		if err := t.saveCredentials(ctx, dir); err != nil || t.stage == nil {
 			return err
 		}
+		return t.stage(dir)
+	})
+	for name, content := range files {
+		t.data.Add(name, content)
 	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, entry := range entries {
-		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
-		if err != nil {
-			return err
-		}
-		t.data.Add(entry.Name(), content)
-	}
-	return nil
+	return err
 }
 
 func (t *transaction) saveCredentials(ctx context.Context, dir string) error {

@@ -26,7 +26,7 @@ var (
 )
 
 // Change moves files of the data directory aside, and gives the agent the cluster's keys.
-// The agent's user can write there, so all access goes through an os.Root.
+// The agent's user can write there, so all access goes through a hostfs.Root.
 type Change struct {
 	Patterns []string
 	Keys     []string
@@ -48,7 +48,7 @@ func (c *Change) Add(name string, content []byte) {
 	c.files[name] = content
 }
 
-func (c *Change) matches(root *os.Root) (names []string) {
+func (c *Change) matches(root hostfs.Root) (names []string) {
 	for _, pattern := range c.Patterns {
 		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
 		names = append(names, found...)
@@ -56,7 +56,7 @@ func (c *Change) matches(root *os.Root) (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-func (c *Change) Apply(root *os.Root, o hostfs.Owner) error {
+func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
 	c.Aside = cmp.Or(c.Prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
 	if c.Next != nil {
 		if err := salvage.MarkPending(root, c.Aside, *c.Next); err != nil {
@@ -96,7 +96,7 @@ func (c *Change) Apply(root *os.Root, o hostfs.Owner) error {
 	return errors.Join(errs...)
 }
 
-func (c *Change) Undo(root *os.Root) error {
+func (c *Change) Undo(root hostfs.Root) error {
 	var errs []error
 	if c.Clean {
 		for _, name := range c.matches(root) {
@@ -114,7 +114,7 @@ func (c *Change) Undo(root *os.Root) error {
 
 // Keep ends the change. Of the former files only a raft log is worth keeping; kept is its place.
 func (c *Change) Keep(dataDir string) (kept string) {
-	root, err := os.OpenRoot(dataDir)
+	root, err := hostfs.OpenRoot(dataDir)
 	if err != nil {
 		return ""
 	}

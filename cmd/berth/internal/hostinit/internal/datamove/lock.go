@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
@@ -31,8 +32,8 @@ var ErrInUse = errors.New("an agent keeps using the data directory: stop it, and
 
 // WhenUnused runs change as soon as no agent has the data directory. An agent that starts
 // meanwhile waits for the lock. It returns ErrInUse when ctx ends first.
-func WhenUnused(ctx context.Context, dataDir string, change func(*os.Root) error) error {
-	root, err := os.OpenRoot(dataDir)
+func WhenUnused(ctx context.Context, dataDir string, change func(hostfs.Root) error) error {
+	root, err := hostfs.OpenRoot(dataDir)
 	if err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ const restartTries = 3
 
 // RestartAround restarts the service, and runs change between the old agent and the new one.
 // Stopping the service instead would not do: with socket activation any query starts it again.
-func RestartAround(ctx context.Context, service supervisor.Service, dataDir string, change func(*os.Root) error) (err error) {
+func RestartAround(ctx context.Context, service supervisor.Service, dataDir string, change func(hostfs.Root) error) (err error) {
 	for range restartTries {
 		restarting, restarted := context.WithCancel(context.WithoutCancel(ctx))
 		changed := make(chan error, 1)

@@ -3,6 +3,7 @@ package hostfs
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/user"
@@ -51,7 +52,7 @@ func (o Owner) Mkdir(dir string, uid int, mode fs.FileMode) (made bool, err erro
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return false, err
 	}
-	if err := os.Mkdir(dir, mode); err != nil {
+	if err := step("mkdir", dir, func() error { return os.Mkdir(dir, mode) }); err != nil {
 		return false, err
 	}
 	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
@@ -74,16 +75,56 @@ func (o Owner) WriteConfig(path, text string) error {
 	if o.GID == 0 || os.Geteuid() != 0 { // no group of its own: only the agent's user reads it
 		mode, uid = 0o600, o.UID
 	}
-	_, err = f.WriteString(text)
+	err = step("write", path, func() error { _, err := f.WriteString(text); return err })
 	return disk.Commit(f, path, errors.Join(err, o.give(f, uid), f.Chmod(mode)))
 }
 
 // Create writes a new file that only o reads.
-func (o Owner) Create(root *os.Root, name string, content []byte) error {
+func (o Owner) Create(root Root, name string, content []byte) error {
+	if err := Before("create", filepath.Join(root.Name(), name)); err != nil {
+		return err
+	}
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(content)
+	err = root.step("write", name, func() error { _, err := f.Write(content); return err })
 	return errors.Join(err, o.give(f, o.UID), f.Sync(), f.Close(), disk.SyncDir(filepath.Dir(f.Name())))
+}
+
+// Stage returns the files that fill writes into a temporary directory below parent. It is for code that takes a path,
+// because root follows none that the agent's user controls.
+func Stage(parent string, fill func(dir string) error) (map[string][]byte, error) {
+	dir, err := os.MkdirTemp(parent, ".init-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = RemoveAll(dir) }() // only its owner can read it
+	if err := step("fill", dir, func() error { return fill(dir) }); err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string][]byte{}
+	for _, entry := range entries {
+		if files[entry.Name()], err = os.ReadFile(filepath.Join(dir, entry.Name())); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+// RefuseFullDisk tries a write. Every recovery needs one, and on a full disk an agent may lack the socket at which to say so.
+func RefuseFullDisk(dir string) error {
+	f, err := os.CreateTemp(dir, ".probe-")
+	if err == nil {
+		_, err = f.Write(make([]byte, 4096))
+		err = errors.Join(err, f.Close(), os.Remove(f.Name()))
+	}
+	if !disk.Full(err) {
+		return nil
+	}
+	return fmt.Errorf("the disk is full or read-only at %s: free some space or mount it for writing, and the agent continues by itself", dir)
 }

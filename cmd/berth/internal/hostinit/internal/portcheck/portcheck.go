@@ -19,6 +19,7 @@ import (
 
 	"berth/daemon/options"
 	"berth/internal/host/hostdns/install"
+	"berth/internal/host/hostnet"
 	"berth/internal/host/runner"
 	"berth/internal/host/sockets"
 	"berth/internal/join/enroll"
@@ -85,10 +86,10 @@ func betweenDatacenters(server, wan uint16, n store.NetConfig) []port {
 
 func (p port) listen() (c io.Closer, err error) {
 	addr := net.JoinHostPort(p.bind, strconv.Itoa(int(p.number)))
-	if p.network == "tcp" {
-		c, err = net.Listen("tcp", addr) // the kernel completes the handshakes
+	if network := hostnet.At(p.bind, false); p.network == "tcp" {
+		c, err = network.Listen(context.Background(), "tcp", addr) // the kernel completes the handshakes
 	} else {
-		c, err = net.ListenPacket("udp", addr)
+		c, err = network.ListenPacket(context.Background(), "udp", addr)
 	}
 	if err != nil {
 		return nil, sockets.Explain(err, "other agents", p.network, p.bind, int(p.number))

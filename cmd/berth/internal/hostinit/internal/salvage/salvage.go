@@ -74,7 +74,7 @@ func (e Exporter) lackingIn(ctx context.Context, next recovery.Baseline) (writes
 		err = e.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
-	root, err := os.OpenRoot(e.DataDir)
+	root, err := hostfs.OpenRoot(e.DataDir)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (e Exporter) lackingIn(ctx context.Context, next recovery.Baseline) (writes
 }
 
 // readRaft works on a copy. Root keeps it outside the data directory, because it follows no path that another user controls.
-func (e Exporter) readRaft(root *os.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
+func (e Exporter) readRaft(root hostfs.Root, dir string, next recovery.Baseline) (recovery.Salvage, error) {
 	raft, err := fs.Sub(root.FS(), path.Join(dir, datadir.Raft.Name))
 	if err != nil {
 		return recovery.Salvage{}, err
@@ -97,7 +97,7 @@ func (e Exporter) readRaft(root *os.Root, dir string, next recovery.Baseline) (r
 }
 
 // MarkPending precedes the move of the raft files into dir. The agent's user may look for the mark.
-func MarkPending(root *os.Root, dir string, next recovery.Baseline) error {
+func MarkPending(root hostfs.Root, dir string, next recovery.Baseline) error {
 	text, _ := json.Marshal(pendingExport{pendingVersion, next}) // strings and numbers
 	return errors.Join(root.MkdirAll(dir, 0o700), root.Chmod(dir, 0o711), hostfs.Self.Create(root, path.Join(dir, recovery.PendingFile), text))
 }
@@ -114,7 +114,7 @@ func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 // Finish exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
 // It warns of each failure, but returns only a lack of space: corrupt files would fail every later run too.
 func (e Exporter) Finish() (failed error) {
-	root, err := os.OpenRoot(e.DataDir)
+	root, err := hostfs.OpenRoot(e.DataDir)
 	if err != nil { // then nothing was moved
 		return nil
 	}
@@ -135,7 +135,7 @@ func (e Exporter) Finish() (failed error) {
 	return failed
 }
 
-func (e Exporter) export(root *os.Root, dir string) error {
+func (e Exporter) export(root hostfs.Root, dir string) error {
 	if _, err := root.Stat(path.Join(dir, datadir.Raft.Name)); errors.Is(err, fs.ErrNotExist) { // killed before the move
 		return nil
 	}

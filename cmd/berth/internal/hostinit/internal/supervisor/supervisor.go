@@ -29,47 +29,47 @@ type Service interface {
 	Log(context.Context) string                // follows an error
 }
 
-// systemd runs berth's unit.
-type systemd struct{ programs runner.Runner }
+// Systemd runs berth's unit.
+type Systemd struct{ Programs runner.Runner }
 
 // Find returns nil if there is neither a sidecar nor the unit.
 func Find(ctx context.Context, programs runner.Runner) Service {
 	if sidecar.Runs(sidecar.Socket) {
 		return container{client.AtSocket(sidecar.Socket)}
 	}
-	s := systemd{programs}
+	s := Systemd{programs}
 	if _, err := os.Stat("/run/systemd/system"); err != nil || s.property(ctx, "LoadState") != "loaded" {
 		return nil
 	}
 	return s
 }
 
-func (systemd) String() string { return Unit }
+func (Systemd) String() string { return Unit }
 
-func (systemd) Environ(context.Context) []string { return nil }
+func (Systemd) Environ(context.Context) []string { return nil }
 
-func (s systemd) property(ctx context.Context, name string) string {
-	value, _ := runner.Finish(ctx, s.programs, "systemctl", "show", "--value", "--property", name, Unit) // unknown
+func (s Systemd) property(ctx context.Context, name string) string {
+	value, _ := runner.Finish(ctx, s.Programs, "systemctl", "show", "--value", "--property", name, Unit) // unknown
 	return value
 }
 
-func (s systemd) Active(ctx context.Context) bool {
+func (s Systemd) Active(ctx context.Context) bool {
 	return s.property(ctx, "ActiveState") == "active"
 }
 
-func (s systemd) KeepsFailing(ctx context.Context) bool {
+func (s Systemd) KeepsFailing(ctx context.Context) bool {
 	restarts, _ := strconv.Atoi(s.property(ctx, "NRestarts")) // unknown: none
 	return restarts >= crashLoop || s.property(ctx, "ActiveState") == "failed"
 }
 
-func (s systemd) Do(ctx context.Context, verb string) error {
-	_, err := runner.Finish(ctx, s.programs, "systemctl", verb, Unit)
+func (s Systemd) Do(ctx context.Context, verb string) error {
+	_, err := runner.Finish(ctx, s.Programs, "systemctl", verb, Unit)
 	return err
 }
 
 // Log returns the end of the agent's log, to follow an error.
-func (s systemd) Log(ctx context.Context) string {
-	text, _ := runner.Finish(ctx, s.programs, "journalctl", "--unit", Unit, "--lines", "12", "--output", "cat", "--quiet")
+func (s Systemd) Log(ctx context.Context) string {
+	text, _ := runner.Finish(ctx, s.Programs, "journalctl", "--unit", Unit, "--lines", "12", "--output", "cat", "--quiet")
 	if text == "" {
 		return ""
 	}
