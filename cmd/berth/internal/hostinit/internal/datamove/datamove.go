@@ -84,16 +84,11 @@ func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
 	}
 	// A rotation is under way. With the primary key alone the agent would miss the next one.
 	text, _ := json.Marshal(c.Keys) // strings
-	errs := []error{root.MkdirAll("serf", 0o700)}
-	for _, name := range []string{datadir.LANKeyring.Name, datadir.WANKeyring.Name, "serf"} {
-		if name != "serf" {
-			errs = append(errs, root.WriteFile(name, text, 0o600))
-		}
-		if os.Geteuid() == 0 {
-			errs = append(errs, root.Lchown(name, o.UID, o.GID))
-		}
+	err := root.MkdirAll("serf", 0o700)
+	if err == nil && os.Geteuid() == 0 {
+		err = root.Lchown("serf", o.UID, o.GID)
 	}
-	return errors.Join(errs...)
+	return errors.Join(err, o.Create(root, datadir.LANKeyring.Name, text), o.Create(root, datadir.WANKeyring.Name, text))
 }
 
 func (c *Change) Undo(root hostfs.Root) error {

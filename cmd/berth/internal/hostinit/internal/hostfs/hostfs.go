@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"path"
 	"path/filepath"
 	"strconv"
 	"syscall"
@@ -63,33 +64,45 @@ func (o Owner) Mkdir(dir string, uid int, mode fs.FileMode) (made bool, err erro
 	return true, errors.Join(o.give(f, uid), f.Chmod(mode)) // whatever the umask is
 }
 
-// WriteConfig replaces a file that root writes and the agent reads. The agent skips the hidden
-// temporary file, and never sees a part of the text or the wrong owner.
+// WriteConfig replaces a file that root writes and the agent reads.
 func (o Owner) WriteConfig(path, text string) error {
-	f, err := os.CreateTemp(filepath.Dir(path), ".init-")
+	root, err := OpenRoot(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
-	mode := fs.FileMode(0o640)
-	uid := 0
+	mode, uid := fs.FileMode(0o640), 0
 	if o.GID == 0 || os.Geteuid() != 0 { // no group of its own: only the agent's user reads it
 		mode, uid = 0o600, o.UID
 	}
-	err = step("write", path, func() error { _, err := f.WriteString(text); return err })
-	return disk.Commit(f, path, errors.Join(err, o.give(f, uid), f.Chmod(mode)))
+	return errors.Join(o.replace(root, filepath.Base(path), []byte(text), uid, mode), root.Close())
 }
 
-// Create writes a new file that only o reads.
+// Create writes a file that only o reads.
 func (o Owner) Create(root Root, name string, content []byte) error {
-	if err := Before("create", filepath.Join(root.Name(), name)); err != nil {
-		return err
+	return o.replace(root, name, content, o.UID, 0o600)
+}
+
+// replace writes through a hidden file, so that the agent never sees a part of the content or the wrong owner. That file
+// has one name for all attempts, so that the next run removes what a killed one has left.
+func (o Owner) replace(root Root, name string, content []byte, uid int, mode fs.FileMode) error {
+	hidden := path.Join(path.Dir(name), ".init-"+path.Base(name))
+	err := root.step("write", hidden, func() error {
+		_ = root.Root.Remove(hidden) // if it stays, the next call fails
+		f, err := root.OpenFile(hidden, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = f.Write(content)
+		return errors.Join(err, o.give(f, uid), f.Chmod(mode), f.Sync(), f.Close())
+	})
+	if err == nil {
+		err = root.Rename(hidden, name)
 	}
-	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
+		_ = root.Remove(hidden) // the disk may be full
 		return err
 	}
-	err = root.step("write", name, func() error { _, err := f.Write(content); return err })
-	return errors.Join(err, o.give(f, o.UID), f.Sync(), f.Close(), disk.SyncDir(filepath.Dir(f.Name())))
+	return disk.SyncDir(filepath.Join(root.Name(), path.Dir(name)))
 }
 
 // Stage returns the files that fill writes into a temporary directory below parent. It is for code that takes a path,

@@ -159,9 +159,7 @@ func (e Exporter) export(root hostfs.Root, dir string) error {
 	for _, file := range exports {
 		if content := saved.Files[file.name]; content != nil {
 			name := path.Join(dir, file.name)
-			_ = root.Remove(name) // of an earlier attempt
 			if err := hostfs.Self.Create(root, name, content); err != nil {
-				_ = root.Remove(name) // it is incomplete
 				return err
 			}
 			shown := filepath.Join(e.DataDir, name)
