@@ -2,6 +2,7 @@
 package hostfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -108,8 +109,8 @@ func (o Owner) replace(root Root, name string, content []byte, uid int, mode fs.
 // Stage returns the files that fill writes into a temporary directory below parent. It is for code that takes a path,
 // because root follows none that the agent's user controls.
 func Stage(parent string, fill func(dir string) error) (map[string][]byte, error) {
-	dir, err := os.MkdirTemp(parent, ".init-")
-	if err != nil {
+	dir := filepath.Join(parent, ".init-stage") // one name, so that the keys of a killed run do not stay
+	if err := step("mkdir", dir, func() error { return cmp.Or(os.RemoveAll(dir), os.Mkdir(dir, 0o700)) }); err != nil {
 		return nil, err
 	}
 	defer func() { _ = RemoveAll(dir) }() // only its owner can read it

@@ -68,3 +68,19 @@ func TestMkdir_LeavesAnExistingDirectoryAlone(t *testing.T) {
 		testutil.Equal(t, info.Mode().Perm(), fs.FileMode(0o770))
 	}
 }
+
+func TestStage_RemovesWhatAKilledRunHasLeft(t *testing.T) {
+	parent := t.TempDir()
+	stage := func(name string) (map[string][]byte, error) {
+		return Stage(parent, func(dir string) error { return os.WriteFile(filepath.Join(dir, name), []byte("secret"), 0o600) })
+	}
+	revive := dieAt(t, "remove")
+	_, _ = stage("first") // a killed run has no result
+	testutil.Equal(t, len(names(t, parent)), 1)
+
+	revive()
+	files, err := stage("second")
+	testutil.NoError(t, err)
+	testutil.Equal(t, files, map[string][]byte{"second": []byte("secret")})
+	testutil.Equal(t, len(names(t, parent)), 0)
+}
