@@ -25,6 +25,8 @@ var (
 	Membership = datadir.Membership()
 )
 
+const raftDir = "raft"
+
 // Change moves files of the data directory aside, and gives the agent the cluster's keys.
 // The agent's user can write there, so all access goes through a hostfs.Root.
 type Change struct {
@@ -48,12 +50,18 @@ func (c *Change) Add(name string, content []byte) {
 	c.files[name] = content
 }
 
+// matches has the raft log first. An agent may start after any step, and with a part of the other files that log
+// would either stop it, or make it lead a cluster that nobody can reach.
 func (c *Change) matches(root hostfs.Root) (names []string) {
 	for _, pattern := range c.Patterns {
 		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
 		names = append(names, found...)
 	}
-	return slices.Compact(slices.Sorted(slices.Values(names)))
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if i := slices.Index(names, raftDir); i > 0 {
+		names = slices.Insert(slices.Delete(names, i, i+1), 0, raftDir)
+	}
+	return names
 }
 
 func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
@@ -98,7 +106,7 @@ func (c *Change) Undo(root hostfs.Root) error {
 			errs = append(errs, root.RemoveAll(name))
 		}
 	}
-	for _, name := range c.moved {
+	for _, name := range slices.Backward(c.moved) {
 		errs = append(errs, root.Rename(path.Join(c.Aside, name), name))
 	}
 	if err := errors.Join(errs...); err != nil || c.Aside == "" {
@@ -114,7 +122,7 @@ func (c *Change) Keep(dataDir string) (kept string) {
 		return ""
 	}
 	defer func() { _ = root.Close() }()
-	if _, err := root.Stat(path.Join(c.Aside, "raft")); err == nil {
+	if _, err := root.Stat(path.Join(c.Aside, raftDir)); err == nil {
 		return filepath.Join(dataDir, c.Aside)
 	}
 	_ = root.RemoveAll(c.Aside) // they do no harm

@@ -44,6 +44,9 @@ func (r Root) step(verb, name string, change func() error) error {
 }
 
 func (r Root) MkdirAll(name string, mode fs.FileMode) error {
+	if info, err := r.Stat(name); err == nil && info.IsDir() {
+		return nil
+	}
 	return r.step("mkdir", name, func() error { return r.Root.MkdirAll(name, mode) })
 }
 

@@ -1,0 +1,100 @@
+package datamove
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"berth/cmd/berth/internal/hostinit/internal/hostfs"
+	"berth/internal/datadir"
+	"berth/internal/join/recovery"
+	"berth/internal/testkit/testutil"
+)
+
+var former = map[string]string{
+	"credentials.json": "former key", "node-id": "former ID", "raft/log": "former data", "serf/local.keyring": "former keyring",
+	"services/journal": "services",
+}
+
+// dataDir has the files of a server.
+func dataDir(t *testing.T) hostfs.Root {
+	root, err := hostfs.OpenRoot(t.TempDir())
+	testutil.NoError(t, err)
+	t.Cleanup(func() { testutil.NoError(t, root.Close()) })
+	for name, content := range former {
+		testutil.NoError(t, errors.Join(root.MkdirAll(path.Dir(name), 0o700), root.WriteFile(name, []byte(content), 0o600)))
+	}
+	return root
+}
+
+func contents(t *testing.T, root hostfs.Root) map[string]string {
+	files := map[string]string{}
+	testutil.NoError(t, fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := root.ReadFile(name)
+		files[name] = string(content)
+		return err
+	}))
+	return files
+}
+
+// restore is the change of a recovery from a backup.
+func restore() *Change {
+	c := &Change{Patterns: append(slices.Clone(Membership), datadir.Recovering.Name), Next: new(recovery.Baseline), Keys: []string{"a", "b"}}
+	for _, name := range []string{datadir.Credentials.Name, datadir.Recovery.Name, datadir.Recovering.Name} {
+		c.Add(name, []byte("new"))
+	}
+	return c
+}
+
+// beforeEachStep calls f while run changes files.
+func beforeEachStep(f func() error, run func() error) error {
+	defer func(former func(string, string) error) { hostfs.Before = former }(hostfs.Before)
+	hostfs.Before = func(string, string) error { return f() }
+	return run()
+}
+
+func TestUndo_RestoresEachByte(t *testing.T) {
+	root, c := dataDir(t), restore()
+	testutil.NoError(t, c.Apply(root, hostfs.Self))
+	testutil.Equal(t, contents(t, root)["serf/remote.keyring"], `["a","b"]`)
+	testutil.NoError(t, errors.Join(root.MkdirAll("raft", 0o700), root.WriteFile("raft/log", []byte("the new agent's"), 0o600)))
+	testutil.NoError(t, c.Undo(root))
+	testutil.Equal(t, contents(t, root), former)
+}
+
+func TestKeep_OnlyWithARaftLog(t *testing.T) {
+	root, c := dataDir(t), &Change{Patterns: Admission}
+	testutil.NoError(t, c.Apply(root, hostfs.Self))
+	testutil.Equal(t, c.Keep(root.Name()), "")
+	testutil.Equal(t, slices.Sorted(maps.Keys(contents(t, root))), []string{"node-id", "raft/log", "services/journal"})
+
+	c = &Change{Patterns: Membership}
+	testutil.NoError(t, c.Apply(root, hostfs.Self))
+	log, err := os.ReadFile(filepath.Join(c.Keep(root.Name()), "raft/log"))
+	testutil.NoError(t, err)
+	testutil.Equal(t, string(log), "former data")
+}
+
+// An agent starts as soon as a killed run has let go of the lock.
+func TestApply_NeverLeavesTheLogWithoutItsIdentity(t *testing.T) {
+	root, c := dataDir(t), restore()
+	check := func() error {
+		files := contents(t, root)
+		for name, content := range former {
+			if files["raft/log"] != "" && files[name] != content {
+				t.Fatalf("the log is in place without %s: %v", name, files)
+			}
+		}
+		return nil
+	}
+	testutil.NoError(t, beforeEachStep(check, func() error { return cmp.Or(c.Apply(root, hostfs.Self), c.Undo(root)) }))
+}
