@@ -57,9 +57,13 @@ func (c *Change) matches(root hostfs.Root) (names []string) {
 		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
 		names = append(names, found...)
 	}
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if i := slices.Index(names, raftDir); i > 0 {
-		names = slices.Insert(slices.Delete(names, i, i+1), 0, raftDir)
+	return startWith(raftDir, slices.Compact(slices.Sorted(slices.Values(names))))
+}
+
+// startWith moves a name to the front, if names has it.
+func startWith(name string, names []string) []string {
+	if i := slices.Index(names, name); i > 0 {
+		return slices.Insert(slices.Delete(names, i, i+1), 0, name)
 	}
 	return names
 }
@@ -81,8 +85,8 @@ func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
 		c.moved = append(c.moved, name)
 	}
 	c.Clean = true
-	// By name, a backup comes after the credentials and the cluster ID with which it must start.
-	for _, name := range slices.Sorted(maps.Keys(c.files)) {
+	// A backup comes last, since an agent that finds it starts the cluster with whatever else is there.
+	for _, name := range slices.Backward(startWith(datadir.Recovery.Name, slices.Sorted(maps.Keys(c.files)))) {
 		if err := o.Create(root, name, c.files[name]); err != nil {
 			return err
 		}

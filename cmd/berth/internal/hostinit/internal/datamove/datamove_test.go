@@ -98,3 +98,16 @@ func TestApply_NeverLeavesTheLogWithoutItsIdentity(t *testing.T) {
 	}
 	testutil.NoError(t, beforeEachStep(check, func() error { return cmp.Or(c.Apply(root, hostfs.Self), c.Undo(root)) }))
 }
+
+func TestApply_TheBackupComesLast(t *testing.T) {
+	root, c := dataDir(t), restore()
+	c.Keys = nil // a recovery has none
+	check := func() error {
+		if files := contents(t, root); files[datadir.Recovery.Name] != "" {
+			t.Fatalf("an agent could start from the backup with only %v", files)
+		}
+		return nil
+	}
+	testutil.NoError(t, beforeEachStep(check, func() error { return c.Apply(root, hostfs.Self) }))
+	testutil.Equal(t, contents(t, root)[datadir.Recovery.Name], "new")
+}
