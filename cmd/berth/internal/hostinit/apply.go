@@ -68,7 +68,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	if err := t.run(ctx); err != nil {
 		return Result{}, t.rollBack(ctx, err)
 	}
-	if p.data != nil && p.data.Clean {
+	if p.data.Begun() {
 		if kept := p.data.Keep(h.dataDir); kept != "" && h.hadSecrets() && p.data.Next == nil {
 			h.say("This host was a berth server before, and its old data is now in %s. "+
 				"That directory may contain keys and tokens: delete it unless you need those.", kept)

@@ -245,7 +245,7 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
-	if kept := filepath.Join(r.host.dataDir, p.data.Aside); exists(kept) {
+	if kept := filepath.Join(r.host.dataDir, p.data.Aside()); exists(kept) {
 		r.host.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
 	}
 	r.host.status.Peers = 0

@@ -173,12 +173,10 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 
 // restoreAgent follows the return of the former configuration.
 func (t *transaction) restoreAgent(ctx context.Context) error {
-	undone := t.data == nil || t.data.Aside == ""
 	undo := func(root hostfs.Root) error {
-		if undone {
+		if !t.data.Begun() {
 			return nil
 		}
-		undone = true
 		return t.data.Undo(root)
 	}
 	limit := time.Second
@@ -186,7 +184,7 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if t.restarted && t.enters && t.host.agent.Leave(ctx) {
 		limit = leaveLimit
 	}
-	if !undone {
+	if t.data.Begun() {
 		stopping, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		err := datamove.WhenUnused(stopping, t.host.dataDir, undo)
@@ -201,7 +199,7 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 		return t.host.service.Do(ctx, "stop")
 	}
 	err := datamove.RestartAround(ctx, t.host.service, t.host.dataDir, undo)
-	if !t.host.running && undone {
+	if !t.host.running && !t.data.Begun() {
 		return t.host.service.Do(ctx, "stop")
 	}
 	return err

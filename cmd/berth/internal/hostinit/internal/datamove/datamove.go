@@ -38,9 +38,10 @@ type Change struct {
 
 	Next *recovery.Baseline // the next cluster, if it does not continue this host's raft log
 
-	Aside string   // directory of the former files
+	begun bool
+	aside string   // directory of the former files
 	moved []string // their names
-	Clean bool     // all are aside, so whatever matches the patterns is new
+	clean bool     // all are aside, so whatever matches the patterns is new
 }
 
 func (c *Change) Add(name string, content []byte) {
@@ -68,23 +69,42 @@ func startWith(name string, names []string) []string {
 	return names
 }
 
+// Apply needs the directory's lock. After a failure it undoes its steps at once, before an agent can start among them.
 func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
-	c.Aside = cmp.Or(c.Prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
+	c.begun = true
+	if err := c.apply(root, o); err != nil {
+		return errors.Join(err, c.Undo(root))
+	}
+	return nil
+}
+
+// Begun reports whether there is anything to undo. c may be nil.
+func (c *Change) Begun() bool { return c != nil && c.begun }
+
+// Aside names the directory of the former files.
+func (c *Change) Aside() string {
+	if c.aside == "" {
+		c.aside = cmp.Or(c.Prefix, "before-init-") + time.Now().UTC().Format("20060102T150405.000")
+	}
+	return c.aside
+}
+
+func (c *Change) apply(root hostfs.Root, o hostfs.Owner) error {
 	if c.Next != nil {
-		if err := salvage.MarkPending(root, c.Aside, *c.Next); err != nil {
+		if err := salvage.MarkPending(root, c.Aside(), *c.Next); err != nil {
 			return err
 		}
 	}
 	for _, name := range c.matches(root) {
-		if err := root.MkdirAll(path.Join(c.Aside, path.Dir(name)), 0o700); err != nil {
+		if err := root.MkdirAll(path.Join(c.Aside(), path.Dir(name)), 0o700); err != nil {
 			return err
 		}
-		if err := root.Rename(name, path.Join(c.Aside, name)); err != nil {
+		if err := root.Rename(name, path.Join(c.Aside(), name)); err != nil {
 			return err
 		}
 		c.moved = append(c.moved, name)
 	}
-	c.Clean = true
+	c.clean = true
 	// A backup comes last, since an agent that finds it starts the cluster with whatever else is there.
 	for _, name := range slices.Backward(startWith(datadir.Recovery.Name, slices.Sorted(maps.Keys(c.files)))) {
 		if err := o.Create(root, name, c.files[name]); err != nil {
@@ -103,20 +123,24 @@ func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
 	return errors.Join(err, o.Create(root, datadir.LANKeyring.Name, text), o.Create(root, datadir.WANKeyring.Name, text))
 }
 
+// Undo needs the directory's lock. It stops at the first failure, and goes on from there if it is called again.
 func (c *Change) Undo(root hostfs.Root) error {
-	var errs []error
-	if c.Clean {
+	if c.clean {
 		for _, name := range c.matches(root) {
-			errs = append(errs, root.RemoveAll(name))
+			if err := root.RemoveAll(name); err != nil {
+				return err
+			}
 		}
+		c.clean = false
 	}
-	for _, name := range slices.Backward(c.moved) {
-		errs = append(errs, root.Rename(path.Join(c.Aside, name), name))
+	for i, name := range slices.Backward(c.moved) {
+		if err := root.Rename(path.Join(c.Aside(), name), name); err != nil {
+			return err
+		}
+		c.moved = c.moved[:i]
 	}
-	if err := errors.Join(errs...); err != nil || c.Aside == "" {
-		return err
-	}
-	return root.RemoveAll(c.Aside)
+	c.begun = false
+	return root.RemoveAll(c.Aside())
 }
 
 // Keep ends the change. Of the former files only a raft log is worth keeping; kept is its place.
@@ -126,9 +150,9 @@ func (c *Change) Keep(dataDir string) (kept string) {
 		return ""
 	}
 	defer func() { _ = root.Close() }()
-	if _, err := root.Stat(path.Join(c.Aside, raftDir)); err == nil {
-		return filepath.Join(dataDir, c.Aside)
+	if _, err := root.Stat(path.Join(c.Aside(), raftDir)); err == nil {
+		return filepath.Join(dataDir, c.Aside())
 	}
-	_ = root.RemoveAll(c.Aside) // they do no harm
+	_ = root.RemoveAll(c.Aside()) // they do no harm
 	return ""
 }

@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
@@ -110,4 +111,25 @@ func TestApply_TheBackupComesLast(t *testing.T) {
 	}
 	testutil.NoError(t, beforeEachStep(check, func() error { return c.Apply(root, hostfs.Self) }))
 	testutil.Equal(t, contents(t, root)[datadir.Recovery.Name], "new")
+}
+
+// The next agent starts before the caller can undo anything.
+func TestApply_UndoesItselfAfterAFailure(t *testing.T) {
+	for failing := 1; ; failing++ {
+		root, c, steps := dataDir(t), restore(), 0
+		fail := func() error {
+			if steps++; steps == failing {
+				return syscall.EIO
+			}
+			return nil
+		}
+		err := beforeEachStep(fail, func() error { return c.Apply(root, hostfs.Self) })
+		if steps < failing {
+			testutil.NoError(t, err)
+			return
+		}
+		testutil.Equal(t, errors.Is(err, syscall.EIO), true)
+		testutil.Equal(t, contents(t, root), former)
+		testutil.Equal(t, c.Begun(), false)
+	}
 }
