@@ -58,13 +58,9 @@ func (c *Change) matches(root hostfs.Root) (names []string) {
 		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
 		names = append(names, found...)
 	}
-	return startWith(raftDir, slices.Compact(slices.Sorted(slices.Values(names))))
-}
-
-// startWith moves a name to the front, if names has it.
-func startWith(name string, names []string) []string {
-	if i := slices.Index(names, name); i > 0 {
-		return slices.Insert(slices.Delete(names, i, i+1), 0, name)
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if i := slices.Index(names, raftDir); i > 0 {
+		names = slices.Insert(slices.Delete(names, i, i+1), 0, raftDir)
 	}
 	return names
 }
@@ -105,8 +101,13 @@ func (c *Change) apply(root hostfs.Root, o hostfs.Owner) error {
 		c.moved = append(c.moved, name)
 	}
 	c.clean = true
-	// A backup comes last, since an agent that finds it starts the cluster with whatever else is there.
-	for _, name := range slices.Backward(startWith(datadir.Recovery.Name, slices.Sorted(maps.Keys(c.files)))) {
+	// By name, the cluster ID precedes the credentials, which let the agent meet a cluster. A backup comes last, since an
+	// agent that finds it starts with whatever else is there.
+	names := slices.Sorted(maps.Keys(c.files))
+	if i := slices.Index(names, datadir.Recovery.Name); i >= 0 {
+		names = append(slices.Delete(names, i, i+1), datadir.Recovery.Name)
+	}
+	for _, name := range names {
 		if err := o.Create(root, name, c.files[name]); err != nil {
 			return err
 		}

@@ -50,7 +50,7 @@ func contents(t *testing.T, root hostfs.Root) map[string]string {
 // restore is the change of a recovery from a backup.
 func restore() *Change {
 	c := &Change{Patterns: append(slices.Clone(Membership), datadir.Recovering.Name), Next: new(recovery.Baseline), Keys: []string{"a", "b"}}
-	for _, name := range []string{datadir.Credentials.Name, datadir.Recovery.Name, datadir.Recovering.Name} {
+	for _, name := range []string{datadir.ClusterID.Name, datadir.Credentials.Name, datadir.Recovery.Name, datadir.Recovering.Name} {
 		c.Add(name, []byte("new"))
 	}
 	return c
@@ -100,11 +100,15 @@ func TestApply_NeverLeavesTheLogWithoutItsIdentity(t *testing.T) {
 	testutil.NoError(t, beforeEachStep(check, func() error { return cmp.Or(c.Apply(root, hostfs.Self), c.Undo(root)) }))
 }
 
-func TestApply_TheBackupComesLast(t *testing.T) {
+func TestApply_WritesTheClusterIDFirstAndTheBackupLast(t *testing.T) {
 	root, c := dataDir(t), restore()
 	c.Keys = nil // a recovery has none
 	check := func() error {
-		if files := contents(t, root); files[datadir.Recovery.Name] != "" {
+		files := contents(t, root)
+		if files[datadir.Credentials.Name] == "new" && files[datadir.ClusterID.Name] == "" {
+			t.Fatal("an agent could meet either side of a fork")
+		}
+		if files[datadir.Recovery.Name] != "" {
 			t.Fatalf("an agent could start from the backup with only %v", files)
 		}
 		return nil
