@@ -1,0 +1,324 @@
+package hostinit
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/datadir"
+	"berth/internal/join/enroll"
+	"berth/internal/join/recovery"
+	"berth/internal/problems"
+	"berth/internal/testkit/testutil"
+)
+
+// scenario is a state of the hosts a and b, and the command that then runs on a.
+type scenario struct {
+	prepare  func(a, b *simHost) command // the agents that it leaves running are started for each run
+	keys     []string                    // in the cluster afterwards
+	exported string                      // a key that only the former data of a has
+	discards bool                        // the command keeps the former cluster's identity only beside its log
+}
+
+// pair makes b a member of a's cluster or, with first == b, the reverse.
+func pair(first, second *simHost, servers bool) {
+	first.install().up().must(initFirst)
+	second.install().up().must(initJoin(first.joinToken(), servers))
+	first.put("old")
+}
+
+var scenarios = map[string]scenario{
+	"init of the package's server": {keys: []string{"old"}, prepare: func(a, _ *simHost) command {
+		a.install().up().put("old")
+		return initFirst
+	}},
+	"join of a server with its own cluster": {discards: true, keys: []string{"old"}, prepare: func(a, b *simHost) command {
+		a.install().up().must(initFirst)
+		b.install().up().must(initFirst)
+		b.put("old")
+		return initJoin(b.joinToken(), false)
+	}},
+	"join of a server from the other side of a fork": {keys: []string{"old"}, exported: "mine", prepare: func(a, b *simHost) command {
+		a.install().up().must(initFirst)
+		a.put("old")
+		backup := a.saveBackup()
+		a.put("mine")
+		a.stop()
+		b.install().up().must(recoverFrom(backup))
+		a.up()
+		return initJoin(b.joinToken(), true)
+	}},
+	"recover of a server": {keys: []string{"old"}, prepare: func(a, b *simHost) command {
+		pair(a, b, true)
+		b.stop()
+		return recoverFrom("")
+	}},
+	"recover of a server with a backup": {keys: []string{"old"}, exported: "mine", prepare: func(a, _ *simHost) command {
+		a.install().up().must(initFirst)
+		a.put("old")
+		backup := a.saveBackup()
+		a.put("mine")
+		a.stop()
+		return recoverFrom(backup)
+	}},
+	"recover of a client": {prepare: func(a, b *simHost) command {
+		pair(b, a, false)
+		b.stop()
+		return recoverFrom("")
+	}},
+	"recover of a client with a backup": {keys: []string{"old"}, prepare: func(a, b *simHost) command {
+		pair(b, a, false)
+		backup := b.saveBackup()
+		b.stop()
+		return recoverFrom(backup)
+	}},
+}
+
+// TestEachStep has each fault happen at each step that an undisturbed run takes.
+func TestEachStep(t *testing.T) {
+	t.Parallel()
+	for name, s := range scenarios {
+		for _, f := range []fault{failure, ctrlC, kill, powerLoss} {
+			t.Run(name+"/"+string(f), func(t *testing.T) {
+				t.Parallel()
+				b := newBench(t, s)
+				for _, at := range b.steps {
+					if b.matters(f, at) {
+						t.Run(at.String(), func(t *testing.T) { b.try(t, map[step]fault{at: f}) })
+					}
+				}
+			})
+		}
+	}
+}
+
+// matters is false for a step at which a fault cannot happen, or has the same effect as at another step. Output cannot
+// fail, and ignores Ctrl-C. A boot finds the same disk after each step that follows one change.
+func (b *bench) matters(f fault, at step) bool {
+	firstAfterChange := at == b.steps[slices.IndexFunc(b.steps, func(s step) bool { return s.after == at.after })]
+	switch f {
+	case failure:
+		return at.kind == change || at.kind == request && !at.again
+	case ctrlC:
+		return at.kind != output
+	case kill:
+		return firstAfterChange || at.kind != output && !at.again
+	}
+	return firstAfterChange
+}
+
+// bench runs a scenario's command many times from the same state.
+type bench struct {
+	scenario
+	site    site
+	command command
+	disk    map[string]file
+	running [2]bool
+
+	// These are of an undisturbed run.
+	steps  []step
+	result string
+	kept   []string
+}
+
+func newBench(t *testing.T, s scenario) *bench {
+	b := &bench{scenario: s, site: newSite(t)}
+	b.site.simulate(t, func(first, second *simHost) {
+		b.command = s.prepare(first, second)
+		for i, h := range []*simHost{first, second} {
+			a, _ := h.current()
+			b.running[i] = a != nil
+			h.stop()
+		}
+		if exists(filepath.Join(first.dataDir(), datadir.Raft.Name)) {
+			first.write("data/raft/witness", "This marks the directory with the former log.")
+		}
+		if exists(first.dataDir()) {
+			first.write("data/"+datadir.ServiceJournal.Name, "The host's services never move.")
+		}
+		b.disk = readDisk(t, b.site.dir)
+	})
+	b.from(t, func(a *simHost) {
+		original := a.lasting()
+		r := a.must(b.command)
+		b.steps, b.result, b.kept = r.steps, a.describe(), a.kept(original, r.out.String())
+		b.checkData(a, r.out.String())
+		for _, name := range []string{"raft/witness", datadir.ServiceJournal.Name} {
+			if _, had := original[name]; had && !slices.Contains(b.kept, name) {
+				t.Errorf("%s is gone after\n%s", name, &r.out)
+			}
+		}
+	})
+	if t.Failed() {
+		t.FailNow()
+	}
+	return b
+}
+
+// from gives f the host a as the scenario has left it.
+func (b *bench) from(t *testing.T, f func(a *simHost)) {
+	writeDisk(t, b.site.dir, b.disk)
+	b.site.simulate(t, func(first, second *simHost) {
+		time.Sleep(5 * time.Minute) // the files must not be from the future
+		if b.running[1] {
+			second.up()
+		}
+		if b.running[0] {
+			testutil.NoError(first.t, first.start())
+			first.await(func(enroll.Status) bool { return true })
+		}
+		f(first)
+	})
+}
+
+// try runs the command with faults. Unless it has succeeded all the same, it must be honest about what it has left, and
+// a second run must finish its job.
+func (b *bench) try(t *testing.T, faults map[step]fault) {
+	b.from(t, func(a *simHost) {
+		t := a.t
+		original, config, asides := a.lasting(), readDisk(t, a.confDir()), a.asides()
+		r := a.run(b.command, faults)
+		told := r.out.String()
+		defer func() {
+			if t.Failed() {
+				t.Logf("the output:\n%s", told)
+			}
+		}()
+		for s := range faults {
+			if !s.again && s.kind <= request && !slices.Contains(r.steps, s) {
+				t.Errorf("the run has not come to %v", s)
+			}
+		}
+		if r.err != nil && !r.dead && !admitsChanges.MatchString(told) {
+			testutil.Equal(t, readDisk(t, a.confDir()), config)
+			testutil.Equal(t, a.lasting(), original)
+			testutil.Equal(t, a.asides(), asides)
+			if r.struck.kind == change || r.struck.after == start { // the runs with a fault at a later request go on
+				return
+			}
+		}
+		if next := b.remedy(a, r); next != nil {
+			again := a.run(next, nil)
+			told += "--- the second run:\n" + again.out.String()
+			if errors.Is(again.err, recovery.ErrHasLeader) && !b.running[0] { // the boot has started a server that was only stopped
+				testutil.Equal(t, a.kept(original, ""), slices.Sorted(maps.Keys(original)))
+				testutil.Equal(t, slices.Contains(a.keys(), b.exported), true)
+				return
+			}
+			testutil.NoError(t, again.err)
+		} else if faults[r.struck] == failure && strings.HasPrefix(r.struck.name, "remove ") { // the file stays, and does no harm
+			testutil.NoError(t, os.RemoveAll(filepath.Join(a.root, r.struckPath)))
+		}
+		if got := a.describe(); got != b.result {
+			t.Errorf("the host has\n%s\nAfter an undisturbed run it has\n%s", got, b.result)
+		}
+		kept := a.kept(original, told)
+		for _, name := range b.kept {
+			if !slices.Contains(kept, name) && (!b.discards || strings.Contains(name, "/")) {
+				t.Errorf("the former %s is neither in place, nor in a directory that the output names", name)
+			}
+		}
+		b.checkData(a, told)
+	})
+}
+
+// remedy returns what the user runs after r, or nil.
+func (b *bench) remedy(a *simHost, r *simRun) command {
+	switch {
+	case r.err != nil || r.dead:
+		return b.command
+	case strings.Contains(r.out.String(), problems.ExportRemedy):
+		return initJoin(a.joinToken(), true)
+	}
+	return nil
+}
+
+// admitsChanges matches the errors after which a host need not be as before.
+var admitsChanges = regexp.MustCompile(`Not all changes could be undone|run this command again`)
+
+func (b *bench) checkData(a *simHost, told string) {
+	testutil.Equal(a.t, fmt.Sprint(a.keys()), fmt.Sprint(b.keys))
+	found := b.exported == ""
+	for _, dir := range a.asides() {
+		keys, _ := os.ReadFile(filepath.Join(dir, recovery.AllKeysFile)) // it has no export
+		found = found || strings.Contains(string(keys), `"`+b.exported+`"`) && strings.Contains(told, filepath.Join(dir, recovery.AllKeysFile))
+		if exists(filepath.Join(dir, recovery.PendingFile)) {
+			a.t.Errorf("the export of %s is still pending", dir)
+		}
+	}
+	if !found {
+		a.t.Errorf("the output names no export with the key %q", b.exported)
+	}
+}
+
+// asides returns the directories with former files.
+func (h *simHost) asides() []string {
+	dirs, _ := filepath.Glob(filepath.Join(h.dataDir(), "before-*")) // the pattern is valid
+	return dirs
+}
+
+// lasting returns the files of the data directory that an agent does not rewrite while it runs.
+func (h *simHost) lasting() map[string]string {
+	files := map[string]string{}
+	for _, name := range []string{
+		"raft/witness", datadir.ServiceJournal.Name, datadir.NodeID.Name, datadir.ClusterID.Name, datadir.Certified.Name,
+		datadir.NewCluster.Name, datadir.Recovery.Name, datadir.Recovering.Name, datadir.RecoveryBegun.Name,
+	} {
+		if content, err := os.ReadFile(filepath.Join(h.dataDir(), name)); err == nil {
+			files[name] = string(content)
+		}
+	}
+	if key := privateKey(h.dataDir()); key != "" {
+		files[datadir.Credentials.Name] = key
+	}
+	return files
+}
+
+// privateKey is the part of the credentials that does not follow the roster.
+func privateKey(dir string) string {
+	var credentials struct{ Key json.RawMessage }
+	text, _ := os.ReadFile(datadir.Credentials.In(dir).Path) // none: no key
+	_ = json.Unmarshal(text, &credentials)
+	return string(credentials.Key)
+}
+
+// kept names those of some lasting files that are in place, or in a directory that the user was told of.
+func (h *simHost) kept(files map[string]string, told string) (names []string) {
+	dirs := h.asides()
+	for name, want := range files {
+		has := func(dir string) bool {
+			content, err := os.ReadFile(filepath.Join(dir, name))
+			return err == nil && (string(content) == want || name == datadir.Credentials.Name && privateKey(dir) == want)
+		}
+		if has(h.dataDir()) || slices.ContainsFunc(dirs, has) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// describe returns what must be the same after every run that has finished the job.
+func (h *simHost) describe() string {
+	var b strings.Builder
+	s := h.await(func(s enroll.Status) bool { return works(s) && s.RootCLI && s.Voter == s.Server }).status()
+	fmt.Fprintf(&b, "server %v, peers %d, ACLs %s, encrypted %v, removed %v, certificate %v\n",
+		s.Server, s.Peers, s.ACLMode, s.Encrypted, s.Removed, privateKey(h.dataDir()) != "")
+	config := readDisk(h.t, h.confDir())
+	for _, name := range slices.Sorted(maps.Keys(config)) {
+		if config[name].mode.Type() != fs.ModeSymlink {
+			fmt.Fprintf(&b, "%s %v %q\n", name, config[name].mode, config[name].content)
+		}
+	}
+	// A repeated join lists the servers anew, of which this host may be one by then.
+	return strings.ReplaceAll(b.String(), `\"`+h.ip+`:8301\",`, "")
+}
