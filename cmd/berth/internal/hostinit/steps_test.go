@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -315,9 +314,7 @@ func (h *simHost) describe() string {
 		s.Server, s.Peers, s.ACLMode, s.Encrypted, s.Removed, privateKey(h.dataDir()) != "")
 	config := readDisk(h.t, h.confDir())
 	for _, name := range slices.Sorted(maps.Keys(config)) {
-		if config[name].mode.Type() != fs.ModeSymlink {
-			fmt.Fprintf(&b, "%s %v %q\n", name, config[name].mode, config[name].content)
-		}
+		fmt.Fprintf(&b, "%s %v %q\n", name, config[name].mode, config[name].content)
 	}
 	// A repeated join lists the servers anew, of which this host may be one by then.
 	return strings.ReplaceAll(b.String(), `\"`+h.ip+`:8301\",`, "")

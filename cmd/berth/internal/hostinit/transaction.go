@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -85,8 +86,10 @@ func (t *transaction) writeFiles() error {
 	}
 	if socket := filepath.Join(t.host.dataDir, enroll.CLISocket); t.host.dataDir != DataDir {
 		link := filepath.Join(t.host.confDir, filepath.Base(SocketLink))
-		if hostfs.Symlink(socket, link) == nil { // else it is there
+		if err := hostfs.Symlink(socket, link); err == nil {
 			t.undo = append(t.undo, func() error { return hostfs.Remove(link) })
+		} else if !errors.Is(err, fs.ErrExist) {
+			return err
 		}
 	}
 	return t.checkOverrides()
