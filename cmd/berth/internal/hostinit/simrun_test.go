@@ -187,6 +187,9 @@ func (r *simRun) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if err != nil || a == nil || req.Context().Err() != nil {
 		panic(http.ErrAbortHandler)
 	}
+	if req.URL.Path == enroll.PathLeave && exists(filepath.Join(r.host.dataDir(), witness)) {
+		r.host.t.Error("the agent is told to leave the cluster that it was in before")
+	}
 	result, err := a.serve(req)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)

@@ -115,6 +115,9 @@ func (b *bench) matters(f fault, at step) bool {
 	return firstAfterChange
 }
 
+// witness marks the directory with the former log, whose own files change while an agent runs.
+const witness = "raft/witness"
+
 // bench runs a scenario's command many times from the same state.
 type bench struct {
 	scenario
@@ -139,7 +142,7 @@ func newBench(t *testing.T, s scenario) *bench {
 			h.stop()
 		}
 		if exists(filepath.Join(first.dataDir(), datadir.Raft.Name)) {
-			first.write("data/raft/witness", "This marks the directory with the former log.")
+			first.write("data/"+witness, "former")
 		}
 		if exists(first.dataDir()) {
 			first.write("data/"+datadir.ServiceJournal.Name, "The host's services never move.")
@@ -151,7 +154,7 @@ func newBench(t *testing.T, s scenario) *bench {
 		r := a.must(b.command)
 		b.steps, b.result, b.kept = r.steps, a.describe(), a.kept(original, r.out.String())
 		b.checkData(a, r.out.String())
-		for _, name := range []string{"raft/witness", datadir.ServiceJournal.Name} {
+		for _, name := range []string{witness, datadir.ServiceJournal.Name} {
 			if _, had := original[name]; had && !slices.Contains(b.kept, name) {
 				t.Errorf("%s is gone after\n%s", name, &r.out)
 			}
@@ -269,7 +272,7 @@ func (h *simHost) asides() []string {
 func (h *simHost) lasting() map[string]string {
 	files := map[string]string{}
 	for _, name := range []string{
-		"raft/witness", datadir.ServiceJournal.Name, datadir.NodeID.Name, datadir.ClusterID.Name, datadir.Certified.Name,
+		witness, datadir.ServiceJournal.Name, datadir.NodeID.Name, datadir.ClusterID.Name, datadir.Certified.Name,
 		datadir.NewCluster.Name, datadir.Recovery.Name, datadir.Recovering.Name, datadir.RecoveryBegun.Name,
 	} {
 		if content, err := os.ReadFile(filepath.Join(h.dataDir(), name)); err == nil {

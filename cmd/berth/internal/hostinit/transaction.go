@@ -183,8 +183,9 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 		return t.data.Undo(root)
 	}
 	limit := time.Second
-	// Without a leave, the cluster would wait for this host for days, or count it for its quorum.
-	if t.restarted && t.enters && t.host.agent.Leave(ctx) {
+	// Without a leave, the cluster would wait for this host for days, or count it for its quorum. But an agent that still
+	// has the former files would leave the former cluster.
+	if t.restarted && t.enters && t.data.Begun() && t.host.agent.Leave(ctx) {
 		limit = leaveLimit
 	}
 	if t.data.Begun() {
