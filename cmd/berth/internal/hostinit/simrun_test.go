@@ -21,7 +21,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
@@ -169,7 +168,6 @@ func (r *simRun) Run(_ context.Context, _ string, argv ...string) (string, error
 	if argv[0] != "systemctl" || argv[len(argv)-1] != supervisor.Unit {
 		return "", errors.New(argv[0] + ": not installed")
 	}
-	time.Sleep(5 * time.Millisecond) // so the move for a stopped agent always comes before the restart
 	k := change
 	if argv[1] == "show" {
 		k = request

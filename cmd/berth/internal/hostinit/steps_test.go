@@ -40,6 +40,10 @@ var scenarios = map[string]scenario{
 		a.install().up().put("old")
 		return initFirst
 	}},
+	"init of a new host": {prepare: func(a, _ *simHost) command {
+		a.install()
+		return initFirst
+	}},
 	"join of a server with its own cluster": {discards: true, keys: []string{"old"}, prepare: func(a, b *simHost) command {
 		a.install().up().must(initFirst)
 		b.install().up().must(initFirst)

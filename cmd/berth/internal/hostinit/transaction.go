@@ -56,7 +56,7 @@ func (t *transaction) run(ctx context.Context) error {
 	}
 	t.host.step("Restarting %s", t.host.service)
 	t.restarted = true
-	if err := datamove.RestartAround(ctx, t.host.service, t.host.dataDir, change); err != nil {
+	if err := datamove.Around(ctx, t.host.service, "restart", t.host.dataDir, change); err != nil {
 		return err
 	}
 	return t.host.await(ctx, t.plan)
@@ -199,14 +199,14 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if !t.restarted {
 		return nil
 	}
-	if _, err := os.Stat(t.host.dataDir); err != nil {
+	if !exists(t.host.dataDir) {
 		return t.host.service.Do(ctx, "stop")
 	}
-	err := datamove.RestartAround(ctx, t.host.service, t.host.dataDir, undo)
-	if !t.host.running && !t.data.Begun() {
-		return t.host.service.Do(ctx, "stop")
+	verb := "stop"
+	if t.host.running {
+		verb = "restart"
 	}
-	return err
+	return datamove.Around(ctx, t.host.service, verb, t.host.dataDir, undo)
 }
 
 // stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.

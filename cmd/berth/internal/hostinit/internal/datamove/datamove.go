@@ -85,7 +85,19 @@ func (c *Change) Aside() string {
 	return c.aside
 }
 
+// coverFirstAgent has Undo remove the identity and the cluster that the first agent of a host makes. It moves nothing more.
+func (c *Change) coverFirstAgent(root hostfs.Root) {
+	for _, pattern := range Membership {
+		if found, _ := fs.Glob(root.FS(), pattern); len(found) == 0 { // the patterns are valid
+			c.Patterns = append(slices.Clip(c.Patterns), pattern)
+		}
+	}
+}
+
 func (c *Change) apply(root hostfs.Root, o hostfs.Owner) error {
+	if !datadir.Started(root.Name()) {
+		c.coverFirstAgent(root)
+	}
 	if c.Next != nil {
 		if err := salvage.MarkPending(root, c.Aside(), *c.Next); err != nil {
 			return err

@@ -57,14 +57,22 @@ func WhenUnused(ctx context.Context, dataDir string, change func(hostfs.Root) er
 // restartTries covers a new agent that gets the lock before this process does.
 const restartTries = 3
 
-// RestartAround restarts the service, and runs change between the old agent and the new one.
-// Stopping the service instead would not do: with socket activation any query starts it again.
-func RestartAround(ctx context.Context, service supervisor.Service, dataDir string, change func(hostfs.Root) error) (err error) {
+// Around restarts or stops the service, as verb says, and runs change between the old agent and the next one.
+// Waiting for the end of a stop would not do: with socket activation any query starts the service again.
+func Around(ctx context.Context, service supervisor.Service, verb, dataDir string, change func(hostfs.Root) error) (err error) {
+	// Without an agent the change precedes the job, so that a failure starts none.
+	once, cancel := context.WithCancel(ctx)
+	cancel()
+	if err = WhenUnused(once, dataDir, change); err == nil {
+		return service.Do(ctx, verb)
+	} else if !errors.Is(err, ErrInUse) {
+		return err
+	}
 	for range restartTries {
 		restarting, restarted := context.WithCancel(context.WithoutCancel(ctx))
 		changed := make(chan error, 1)
 		go func() { changed <- WhenUnused(restarting, dataDir, change) }()
-		restartErr := service.Do(ctx, "restart")
+		restartErr := service.Do(ctx, verb)
 		restarted()
 		if err = <-changed; restartErr != nil || !errors.Is(err, ErrInUse) {
 			return errors.Join(restartErr, err)
