@@ -299,7 +299,7 @@ func privateKey(dir string) string {
 
 // kept names those of some lasting files that are in place, or in a directory that the user was told of.
 func (h *simHost) kept(files map[string]string, told string) (names []string) {
-	dirs := h.asides()
+	dirs := slices.DeleteFunc(h.asides(), func(dir string) bool { return !strings.Contains(told, dir) })
 	for name, want := range files {
 		has := func(dir string) bool {
 			content, err := os.ReadFile(filepath.Join(dir, name))

@@ -15,6 +15,7 @@ import (
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/join/enroll"
+	"berth/internal/join/recovery"
 )
 
 const leaveLimit = 25 * time.Second
@@ -38,6 +39,9 @@ func (t *transaction) run(ctx context.Context) error {
 	if t.founds {
 		t.allowNewCluster()
 	}
+	if t.keepsSecrets() { // a killed run could not say so afterwards, and the next one knows nothing of that directory
+		t.host.say("Moving this host's former data to %s", filepath.Join(t.host.dataDir, t.data.Aside()))
+	}
 	change := func(hostfs.Root) error { return nil }
 	if t.data != nil {
 		change = func(root hostfs.Root) error { return t.data.Apply(root, t.host.owner) }
@@ -60,6 +64,17 @@ func (t *transaction) run(ctx context.Context) error {
 		return err
 	}
 	return t.host.await(ctx, t.plan)
+}
+
+// keepsSecrets reports whether the run leaves a directory with former files of which the user must know.
+func (t *transaction) keepsSecrets() bool {
+	if t.data == nil {
+		return false
+	}
+	if t.data.Prefix == recovery.KeptPrefix {
+		return t.host.hasStarted()
+	}
+	return t.data.MovesRaft() && t.host.hasRaft() && t.host.hadSecrets()
 }
 
 func (t *transaction) writeFiles() error {

@@ -77,6 +77,9 @@ func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
 // Begun reports whether there is anything to undo. c may be nil.
 func (c *Change) Begun() bool { return c != nil && c.begun }
 
+// MovesRaft reports whether the change covers a server's log.
+func (c *Change) MovesRaft() bool { return slices.Contains(c.Patterns, raftDir) }
+
 // Aside names the directory of the former files.
 func (c *Change) Aside() string {
 	if c.aside == "" {
