@@ -58,10 +58,16 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	r := &recoverer{host: h, replace: o.Replace}
 	plan, err := r.decide(ctx, o.File)
 	out := Recovered{Step: plan.Step, Admin: h.agent.Admin, mark: datadir.Recovering.In(h.dataDir).Path}
+	leads := errors.Is(err, recovery.ErrHasLeader) && h.agent.HasLeader(ctx)
+	if leads {
+		_ = hostfs.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if a killed run has left it
+	}
 	switch {
-	case errors.Is(err, recovery.ErrHasLeader) && exists(out.mark) && h.agent.HasLeader(ctx):
-		_ = hostfs.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if that run has left it
+	case leads && exists(out.mark):
 		h.say("The recovery that was interrupted here has succeeded.")
+	case leads:
+		r.export() // a run that was killed before its first move has left the mark of an export too
+		return out, err
 	case err != nil:
 		return out, err
 	default:
@@ -69,13 +75,17 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 			return out, err
 		}
 	}
-	if h.cfg != nil { // with -data-dir nothing is moved aside
-		_ = h.exporter().Finish() // it has warned, and the recovery has worked
-	}
+	r.export()
 	if out.Running = h.service != nil || h.running; out.Running {
 		out.Agent = h.agent.CLI
 	}
 	return out, nil
+}
+
+func (r *recoverer) export() {
+	if r.host.cfg != nil { // with -data-dir nothing is moved aside
+		_ = r.host.exporter().Finish() // it has warned, and the cluster works
+	}
 }
 
 // End follows the last output of a recovery. Until then, another run only repeats that output.

@@ -216,7 +216,8 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 			again := a.run(next, nil)
 			told += "--- the second run:\n" + again.out.String()
 			if errors.Is(again.err, recovery.ErrHasLeader) && !b.running[0] { // the boot has started a server that was only stopped
-				testutil.Equal(t, a.kept(original, ""), slices.Sorted(maps.Keys(original)))
+				testutil.Equal(t, a.lasting(), original)
+				a.checkExports()
 				testutil.Equal(t, slices.Contains(a.keys(), b.exported), true)
 				return
 			}
@@ -257,12 +258,18 @@ func (b *bench) checkData(a *simHost, told string) {
 	for _, dir := range a.asides() {
 		keys, _ := os.ReadFile(filepath.Join(dir, recovery.AllKeysFile)) // it has no export
 		found = found || strings.Contains(string(keys), `"`+b.exported+`"`) && strings.Contains(told, filepath.Join(dir, recovery.AllKeysFile))
-		if exists(filepath.Join(dir, recovery.PendingFile)) {
-			a.t.Errorf("the export of %s is still pending", dir)
-		}
 	}
-	if !found {
+	if a.checkExports(); !found {
 		a.t.Errorf("the output names no export with the key %q", b.exported)
+	}
+}
+
+// checkExports finds what `berth doctor` would report.
+func (h *simHost) checkExports() {
+	for _, dir := range h.asides() {
+		if exists(filepath.Join(dir, recovery.PendingFile)) {
+			h.t.Errorf("the export of %s is still pending", dir)
+		}
 	}
 }
 
