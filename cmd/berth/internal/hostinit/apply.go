@@ -3,7 +3,6 @@ package hostinit
 import (
 	"context"
 	"path/filepath"
-	"slices"
 
 	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
@@ -13,7 +12,6 @@ import (
 	"berth/daemon/options"
 	"berth/internal/datadir"
 	"berth/internal/host/sidecar"
-	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 )
 
@@ -68,11 +66,9 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	if err := t.run(ctx); err != nil {
 		return Result{}, t.rollBack(ctx, err)
 	}
-	if p.data.Begun() {
-		if kept := p.data.Keep(h.dataDir); kept != "" && h.hadSecrets() && p.data.Next == nil {
-			h.say("This host was a berth server before, and its old data is now in %s. "+
-				"That directory may contain keys and tokens: delete it unless you need those.", kept)
-		}
+	if kept := t.move.Keep(h.dataDir); kept != "" && h.hadSecrets() && t.move.Next == nil {
+		h.say("This host was a berth server before, and its old data is now in %s. "+
+			"That directory may contain keys and tokens: delete it unless you need those.", kept)
 	}
 	switch {
 	case h.service != nil:
@@ -117,16 +113,6 @@ func (h *host) show(p *plan) {
 	default:
 		h.say("  say how to start the agent, since there is no systemd unit %s", supervisor.Unit)
 	}
-}
-
-// allowNewCluster tells the agent that its data directory is empty on purpose. The file comes and goes between two
-// agents: the former one would use it up, and the new one would take its removal for the success of this command.
-func (p *plan) allowNewCluster() {
-	if p.data == nil {
-		p.data = new(datamove.Change)
-	}
-	p.data.Patterns = append(slices.Clone(p.data.Patterns), enroll.NewClusterFile)
-	p.data.Add(enroll.NewClusterFile, nil)
 }
 
 func (h *host) sayHowToStart(then string) {

@@ -1,8 +1,8 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
-	"log/slog"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/daemon/options"
@@ -13,15 +13,9 @@ import (
 	"berth/internal/text/textfile"
 )
 
-// readCredentials returns nil for a host that has none. Corrupt ones count as lost, since a join replaces them.
-func (h *host) readCredentials() *hostcert.Credentials {
-	credentials, _ := hostcert.Load(h.dataDir, slog.New(slog.DiscardHandler))
-	return credentials
-}
-
 // lostCredentials reports whether this host had a certificate that is gone.
 func (h *host) lostCredentials() bool {
-	keyless := h.file != "" && !h.file.Has("encrypt") && h.cfg.Store.EncryptKey == "" && h.keyringKey() == ""
+	keyless := h.file != "" && !h.file.Has("encrypt") && h.ownKey() == ""
 	return h.credentials == nil && (keyless || exists(datadir.Certified.In(h.dataDir).Path))
 }
 
@@ -75,4 +69,12 @@ func (h *host) keyringKey() string {
 		return ""
 	}
 	return keys[0]
+}
+
+// ownKey is the gossip key of a host without a certificate, or "".
+func (h *host) ownKey() string {
+	if h.credentials != nil {
+		return ""
+	}
+	return cmp.Or(h.keyringKey(), h.cfg.Store.EncryptKey)
 }

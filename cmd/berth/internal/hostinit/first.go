@@ -59,10 +59,7 @@ type founder struct {
 func (f *founder) planFirst() (p *plan, err error) {
 	s, cfg := f.host.status, f.host.cfg
 	p = &plan{file: f.host.file}
-	key := cmp.Or(f.host.keyringKey(), cfg.Store.EncryptKey)
-	if f.host.credentials != nil {
-		key = ""
-	}
+	key := f.host.ownKey()
 	secured := (key != "" || f.host.credentials != nil) && cfg.ACL.Mode() == berth.ACLDeny
 	former := s.Cluster != "" && !s.Voter && s.Peers == 0
 	switch shared := s.Peers > 0 || len(s.Members) > 0; {

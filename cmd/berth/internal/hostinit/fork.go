@@ -1,7 +1,6 @@
 package hostinit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -53,7 +52,7 @@ func (j *joiner) accepts(ctx context.Context, t jointoken.Token) bool {
 
 func (j *joiner) sharesGossip(c enroll.Cluster) bool {
 	if j.host.credentials == nil {
-		return slices.Contains(c.Keys, cmp.Or(j.host.keyringKey(), j.host.cfg.Store.EncryptKey))
+		return slices.Contains(c.Keys, j.host.ownKey())
 	}
 	key, err := gossip.DecodeKey(j.host.credentials.Roster.GossipKeys[0])
 	return err == nil && c.Ping.EncryptedWith(key)

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -131,7 +132,7 @@ func (h *host) readConfig() (err error) {
 	}
 	h.owner = hostfs.FindOwner(h.dataDir, h.confDir)
 	h.agent = h.machine.agentIn(h.dataDir)
-	h.credentials = h.readCredentials()
+	h.credentials, _ = hostcert.Load(h.dataDir, slog.New(slog.DiscardHandler)) // corrupt ones count as lost: a join replaces them
 	if h.confDir == "" {
 		return nil
 	}
@@ -196,17 +197,9 @@ func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.R
 
 // exporter saves what this host's server gives up.
 func (h *host) exporter() salvage.Exporter {
-	e := salvage.Exporter{DataDir: h.dataDir, Store: h.cfg.Store, Owner: h.owner, Say: h.say}
-	if h.running {
-		e.Admin = h.agent.Admin
-	}
-	return e
+	return salvage.Exporter{DataDir: h.dataDir, Store: h.cfg.Store, Owner: h.owner, Admin: h.agent.Admin, Running: h.running, Say: h.say}
 }
 
 func (h *host) ports() portcheck.Checker {
-	k := portcheck.Checker{Programs: h.machine.programs, Say: h.say, Step: h.step}
-	if h.running {
-		k.Running = h.cfg
-	}
-	return k
+	return portcheck.Checker{Current: h.cfg, Running: h.running, Programs: h.machine.programs, Say: h.say, Step: h.step}
 }

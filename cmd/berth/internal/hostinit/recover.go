@@ -265,5 +265,5 @@ func (r *recoverer) mark(file *datadir.Spec) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(root.WriteFile(file.Name, nil, 0o644), root.Close())
+	return cmp.Or(hostfs.Self.Create(root, file.Name, nil), root.Close())
 }

@@ -25,8 +25,8 @@ func (r *recoverer) planEmpty(p *plan) error {
 	if err := r.host.contradiction("primary_datacenter", name, "the new cluster has only"); err != nil {
 		return err
 	}
-	p.file = r.host.withMember(p.file.With("primary_datacenter", name), r.ownKey(), berth.ACLDeny, true)
-	if r.ownKey() == "" {
+	p.file = r.host.withMember(p.file.With("primary_datacenter", name), r.host.ownKey(), berth.ACLDeny, true)
+	if r.host.ownKey() == "" {
 		p.certify = func(context.Context) (*hostcert.Credentials, error) {
 			return recovery.NewAuthority(p.cfg.Node.Name, name, gossip.NewKey(), r.former)
 		}

@@ -192,14 +192,6 @@ func (r *recoverer) planServer() (p *plan, err error) {
 	return p, err
 }
 
-// ownKey is the gossip key of a host without a certificate, or "".
-func (r *recoverer) ownKey() string {
-	if r.host.credentials != nil {
-		return ""
-	}
-	return cmp.Or(r.host.keyringKey(), r.host.cfg.Store.EncryptKey)
-}
-
 func (r *recoverer) planBackup(p *plan) error {
 	b, key := r.backup, ""
 	if err := r.host.contradiction("datacenter", b.Datacenter, "the backup is of"); err != nil {
@@ -210,8 +202,8 @@ func (r *recoverer) planBackup(p *plan) error {
 		p.certify = func(context.Context) (*hostcert.Credentials, error) {
 			return b.Certify(p.cfg.Node.Name, r.host.credentials, gossip.NewKey())
 		}
-	case r.ownKey() != "":
-		key = r.ownKey()
+	case r.host.ownKey() != "":
+		key = r.host.ownKey()
 	case b.Primary != b.Datacenter:
 		return fmt.Errorf("the backup lacks the keys that %s shares with %s: run `berth init -join TOKEN -datacenter %[1]s` "+
 			"with a token from there, and then `berth snapshot restore FILE`", b.Datacenter, b.Primary)

@@ -1,6 +1,7 @@
 package hostinit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,28 +25,30 @@ const leaveLimit = 25 * time.Second
 type transaction struct {
 	host *host
 	*plan
-	undo      []func() error // of the configuration
+	move      *datamove.Change // the plan's data, or one that moves nothing
+	undo      []func() error   // of the configuration
 	restarted bool
 	certified bool
 }
 
 func (t *transaction) run(ctx context.Context) error {
+	t.move = cmp.Or(t.data, new(datamove.Change))
 	if err := t.writeFiles(); err != nil {
 		return err
 	}
 	if err := t.stageFiles(ctx); err != nil {
 		return err
 	}
-	if t.founds {
-		t.allowNewCluster()
+	if t.founds { // tell the agent that its data directory is empty on purpose
+		// The file comes and goes between two agents: the former one would use it up, and the new one would take its removal
+		// for the success of this command.
+		t.move.Patterns = append(slices.Clone(t.move.Patterns), enroll.NewClusterFile)
+		t.move.Add(enroll.NewClusterFile, nil)
 	}
 	if t.keepsSecrets() { // a killed run could not say so afterwards, and the next one knows nothing of that directory
-		t.host.say("Moving this host's former data to %s", filepath.Join(t.host.dataDir, t.data.Aside()))
+		t.host.say("Moving this host's former data to %s", filepath.Join(t.host.dataDir, t.move.Aside()))
 	}
-	change := func(hostfs.Root) error { return nil }
-	if t.data != nil {
-		change = func(root hostfs.Root) error { return t.data.Apply(root, t.host.owner) }
-	}
+	change := func(root hostfs.Root) error { return t.move.Apply(root, t.host.owner) }
 	switch {
 	case t.host.service == nil && t.host.running:
 		root, err := hostfs.OpenRoot(t.host.dataDir)
@@ -68,13 +71,10 @@ func (t *transaction) run(ctx context.Context) error {
 
 // keepsSecrets reports whether the run leaves a directory with former files of which the user must know.
 func (t *transaction) keepsSecrets() bool {
-	if t.data == nil {
-		return false
-	}
-	if t.data.Prefix == recovery.KeptPrefix {
+	if t.move.Prefix == recovery.KeptPrefix {
 		return t.host.hasStarted()
 	}
-	return t.data.MovesRaft() && t.host.hasRaft() && t.host.hadSecrets()
+	return slices.Contains(t.move.Patterns, datamove.RaftDir) && t.host.hasRaft() && t.host.hadSecrets()
 }
 
 func (t *transaction) writeFiles() error {
@@ -191,22 +191,16 @@ func (t *transaction) rollBack(ctx context.Context, cause error) error {
 
 // restoreAgent follows the return of the former configuration.
 func (t *transaction) restoreAgent(ctx context.Context) error {
-	undo := func(root hostfs.Root) error {
-		if !t.data.Begun() {
-			return nil
-		}
-		return t.data.Undo(root)
-	}
 	limit := time.Second
 	// Without a leave, the cluster would wait for this host for days, or count it for its quorum. But an agent that still
 	// has the former files would leave the former cluster.
-	if t.restarted && t.enters && t.data.Begun() && t.host.agent.Leave(ctx) {
+	if t.restarted && t.enters && t.move.Begun() && t.host.agent.Leave(ctx) {
 		limit = leaveLimit
 	}
-	if t.data.Begun() {
+	if t.move.Begun() {
 		stopping, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		err := datamove.WhenUnused(stopping, t.host.dataDir, undo)
+		err := datamove.WhenUnused(stopping, t.host.dataDir, t.move.Undo)
 		if err != nil && !(t.restarted && errors.Is(err, datamove.ErrInUse)) {
 			return err
 		}
@@ -221,7 +215,7 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if t.host.running {
 		verb = "restart"
 	}
-	return datamove.Around(ctx, t.host.service, verb, t.host.dataDir, undo)
+	return datamove.Around(ctx, t.host.service, verb, t.host.dataDir, t.move.Undo)
 }
 
 // stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.
@@ -236,7 +230,7 @@ func (t *transaction) stageFiles(ctx context.Context) error {
 		return t.stage(dir)
 	})
 	for name, content := range files {
-		t.data.Add(name, content)
+		t.move.Add(name, content)
 	}
 	return err
 }

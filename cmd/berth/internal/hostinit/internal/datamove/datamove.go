@@ -25,7 +25,8 @@ var (
 	Membership = datadir.Membership()
 )
 
-const raftDir = "raft"
+// RaftDir has a server's log.
+const RaftDir = "raft"
 
 // Change moves files of the data directory aside, and gives the agent the cluster's keys.
 // The agent's user can write there, so all access goes through a hostfs.Root.
@@ -44,6 +45,7 @@ type Change struct {
 	clean bool     // all are aside, so whatever matches the patterns is new
 }
 
+// Add has Apply create a file.
 func (c *Change) Add(name string, content []byte) {
 	if c.files == nil {
 		c.files = map[string][]byte{}
@@ -53,14 +55,14 @@ func (c *Change) Add(name string, content []byte) {
 
 // matches has the raft log first. An agent may start after any step, and with a part of the other files that log
 // would either stop it, or make it lead a cluster that nobody can reach.
-func (c *Change) matches(root hostfs.Root) (names []string) {
-	for _, pattern := range c.Patterns {
+func matches(root hostfs.Root, patterns ...string) (names []string) {
+	for _, pattern := range patterns {
 		found, _ := fs.Glob(root.FS(), pattern) // the patterns are valid
 		names = append(names, found...)
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if i := slices.Index(names, raftDir); i > 0 {
-		names = slices.Insert(slices.Delete(names, i, i+1), 0, raftDir)
+	if i := slices.Index(names, RaftDir); i > 0 {
+		names = slices.Insert(slices.Delete(names, i, i+1), 0, RaftDir)
 	}
 	return names
 }
@@ -74,11 +76,8 @@ func (c *Change) Apply(root hostfs.Root, o hostfs.Owner) error {
 	return nil
 }
 
-// Begun reports whether there is anything to undo. c may be nil.
-func (c *Change) Begun() bool { return c != nil && c.begun }
-
-// MovesRaft reports whether the change covers a server's log.
-func (c *Change) MovesRaft() bool { return slices.Contains(c.Patterns, raftDir) }
+// Begun reports whether there is anything to undo.
+func (c *Change) Begun() bool { return c.begun }
 
 // Aside names the directory of the former files.
 func (c *Change) Aside() string {
@@ -88,25 +87,17 @@ func (c *Change) Aside() string {
 	return c.aside
 }
 
-// coverFirstAgent has Undo remove the identity and the cluster that the first agent of a host makes. It moves nothing more.
-func (c *Change) coverFirstAgent(root hostfs.Root) {
-	for _, pattern := range Membership {
-		if found, _ := fs.Glob(root.FS(), pattern); len(found) == 0 { // the patterns are valid
-			c.Patterns = append(slices.Clip(c.Patterns), pattern)
-		}
-	}
-}
-
 func (c *Change) apply(root hostfs.Root, o hostfs.Owner) error {
-	if !datadir.Started(root.Name()) {
-		c.coverFirstAgent(root)
+	if !datadir.Started(root.Name()) { // then Undo also removes the identity and the cluster that the first agent makes
+		present := func(pattern string) bool { return len(matches(root, pattern)) > 0 }
+		c.Patterns = slices.Concat(c.Patterns, slices.DeleteFunc(slices.Clone(Membership), present))
 	}
 	if c.Next != nil {
 		if err := salvage.MarkPending(root, c.Aside(), *c.Next); err != nil {
 			return err
 		}
 	}
-	for _, name := range c.matches(root) {
+	for _, name := range matches(root, c.Patterns...) {
 		if err := root.MkdirAll(path.Join(c.Aside(), path.Dir(name)), 0o700); err != nil {
 			return err
 		}
@@ -142,7 +133,7 @@ func (c *Change) apply(root hostfs.Root, o hostfs.Owner) error {
 // Undo needs the directory's lock. It stops at the first failure, and goes on from there if it is called again.
 func (c *Change) Undo(root hostfs.Root) error {
 	if c.clean {
-		for _, name := range c.matches(root) {
+		for _, name := range matches(root, c.Patterns...) {
 			if err := root.RemoveAll(name); err != nil {
 				return err
 			}
@@ -161,14 +152,9 @@ func (c *Change) Undo(root hostfs.Root) error {
 
 // Keep ends the change. Of the former files only a raft log is worth keeping; kept is its place.
 func (c *Change) Keep(dataDir string) (kept string) {
-	root, err := hostfs.OpenRoot(dataDir)
-	if err != nil {
-		return ""
+	if kept = filepath.Join(dataDir, c.Aside()); slices.Contains(c.moved, RaftDir) {
+		return kept
 	}
-	defer func() { _ = root.Close() }()
-	if _, err := root.Stat(path.Join(c.Aside(), raftDir)); err == nil {
-		return filepath.Join(dataDir, c.Aside())
-	}
-	_ = root.RemoveAll(c.Aside()) // they do no harm
+	_ = hostfs.RemoveAll(kept) // they do no harm, and this follows no link
 	return ""
 }

@@ -50,10 +50,6 @@ func (r Root) MkdirAll(name string, mode fs.FileMode) error {
 	return r.step("mkdir", name, func() error { return r.Root.MkdirAll(name, mode) })
 }
 
-func (r Root) WriteFile(name string, content []byte, mode fs.FileMode) error {
-	return r.step("write", name, func() error { return r.Root.WriteFile(name, content, mode) })
-}
-
 func (r Root) Rename(from, to string) error {
 	return r.step("rename to", to, func() error { return r.Root.Rename(from, to) })
 }

@@ -36,7 +36,8 @@ const AdvertiseRemedy = "name the one that other hosts reach with -advertise ADD
 
 // Checker checks the ports of a planned configuration.
 type Checker struct {
-	Running   *options.Config                  // of the agent that runs now; nil: none
+	Current   *options.Config                  // of the agent that the host has now
+	Running   bool                             // that agent has its ports
 	Programs  runner.Runner                    // lists the firewall's rules
 	Say, Step func(format string, args ...any) // print a line, and a detail
 }
@@ -126,7 +127,7 @@ func (k Checker) openInbox(ports []port, advertise netip.Addr) (*inbox, error) {
 		c, err := p.listen()
 		switch {
 		case err == nil:
-		case k.Running == nil || !slices.ContainsFunc(listeners(k.Running), p.same):
+		case !k.Running || !slices.ContainsFunc(listeners(k.Current), p.same):
 			in.close()
 			return nil, err
 		case p.network == "tcp":
@@ -217,7 +218,7 @@ func (k Checker) Check(ctx context.Context, t jointoken.Token, c enroll.Cluster,
 		k.Say("Warning: %s of this host is not checked, since the agent has it.", p)
 	}
 	// A running agent that is bound to another address cannot accept the servers' connections.
-	if now := k.Running; now != nil && !now.Addrs.Bind.IsUnspecified() && now.Addrs.Bind != cfg.Addrs.Bind {
+	if bind := k.Current.Addrs.Bind; k.Running && !bind.IsUnspecified() && bind != cfg.Addrs.Bind {
 		check.own = slices.DeleteFunc(check.own, func(p port) bool { return p.network == "tcp" })
 	}
 	var links []*link

@@ -40,7 +40,8 @@ type Exporter struct {
 	DataDir string
 	Store   store.Config                     // of the server, as store.Salvage needs it
 	Owner   hostfs.Owner                     // of DataDir
-	Admin   *client.Client                   // at the admin socket; nil if the agent is stopped
+	Admin   *client.Client                   // at the agent's admin socket
+	Running bool                             // else the files are read
 	Say     func(format string, args ...any) // prints a line
 }
 
@@ -70,7 +71,7 @@ func lacksNames(next recovery.Baseline) bool {
 }
 
 func (e Exporter) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
-	if e.Admin != nil {
+	if e.Running {
 		err = e.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
