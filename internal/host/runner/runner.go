@@ -23,11 +23,8 @@ type Runner interface {
 	Run(ctx context.Context, stdin string, argv ...string) (string, error)
 }
 
-// Limits on the time that a program may take.
-const (
-	runLimit = 20 * time.Second
-	JobLimit = 2 * time.Minute // for the restart of a service
-)
+// JobLimit is how long the restart of a service may take.
+const JobLimit = 2 * time.Minute
 
 // System runs programs of this machine.
 type System struct {
@@ -52,7 +49,7 @@ func program(name string) string {
 
 // Run stops the program when the limit is over.
 func (s System) Run(ctx context.Context, stdin string, argv ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.Limit, runLimit))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.Limit, 20*time.Second))
 	defer cancel()
 	p := program(argv[0])
 	if p == "" {

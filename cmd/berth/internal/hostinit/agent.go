@@ -82,10 +82,6 @@ func Agent(ctx context.Context, src *options.Sources, token Tokens, out io.Write
 	if !slices.Contains(h.set, "data_dir") {
 		return errors.New("a join token needs a data directory: set data_dir")
 	}
-	h.confDir = filepath.Join(h.dataDir, enroll.SettingsDir)
-	if err := h.readFile(); err != nil {
-		return err
-	}
 	if token != nil {
 		j := &joiner{host: h, server: cfg.Store.Server}
 		if err := j.useToken(ctx, token); err != nil {

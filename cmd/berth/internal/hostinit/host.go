@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
@@ -111,13 +112,12 @@ func (h *host) step(format string, args ...any) {
 
 // open looks at a host whose agent reads ConfigDir. release lets the next init begin.
 func open(ctx context.Context, o Options) (h *host, release func(), err error) {
-	m := cmp.Or(o.machine, thisMachine)
-	if m == thisMachine && os.Geteuid() != 0 {
+	o.machine = cmp.Or(o.machine, thisMachine)
+	if o.machine == thisMachine && os.Geteuid() != 0 {
 		return nil, nil, errors.New("this reads and changes " + ConfigDir + ", and needs root: use sudo")
 	}
-	o.machine = m
-	h = &host{Options: o, settings: settings{confDir: m.configDir}, service: m.findService(ctx, m.programs)}
-	if h.service != nil {
+	h = &host{Options: o, settings: settings{confDir: o.machine.configDir}}
+	if h.service = o.machine.findService(ctx, o.machine.programs); h.service != nil {
 		h.sources.Environ = h.service.Environ(ctx)
 	}
 	release = func() {}
@@ -152,10 +152,14 @@ func (h *host) readConfig() (err error) {
 	h.owner = hostfs.FindOwner(h.dataDir, h.confDir)
 	h.agent = h.machine.agentIn(h.dataDir)
 	h.credentials, _ = hostcert.Load(h.dataDir, slog.New(slog.DiscardHandler)) // corrupt ones count as lost: a join replaces them
-	if h.confDir == "" {
+	if h.inData {
+		h.confDir = filepath.Join(h.dataDir, enroll.SettingsDir)
+	}
+	text, err := os.ReadFile(filepath.Join(h.confDir, FileName))
+	if h.file = conffile.Text(text); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return h.readFile()
+	return err
 }
 
 // readState asks the agent, or else reads its data.

@@ -3,8 +3,6 @@ package hostinit
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -46,14 +44,6 @@ func (s *settings) readSources() (err error) {
 		s.cfg.Node.DataDir = DataDir
 	}
 	return nil
-}
-
-func (s *settings) readFile() error {
-	text, err := os.ReadFile(filepath.Join(s.confDir, FileName))
-	if s.file = conffile.Text(text); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }
 
 // load returns the configuration that the agent would have with this file of init.

@@ -177,6 +177,7 @@ func InUse(dataDir string) bool {
 	return !tryLock(f)
 }
 
+// ErrInUse says that an agent has the data directory.
 var ErrInUse = errors.New("an agent keeps using the data directory: stop it, and try again")
 
 // WhenUnused runs change as soon as no agent has the data directory. An agent that starts
