@@ -333,3 +333,20 @@ func (h *simHost) describe() string {
 	// A repeated join lists the servers anew, of which this host may be one by then.
 	return strings.ReplaceAll(b.String(), `\"`+h.ip+`:8301\",`, "")
 }
+
+// TestEachStep_SeesEveryChange finds a change of a file that bypasses hostfs, and would thus be no step.
+func TestEachStep_SeesEveryChange(t *testing.T) {
+	bypass := regexp.MustCompile(`\b(os\.(Create|Link|Mkdir|OpenFile|OpenRoot|Remove|Rename|Symlink|Truncate|WriteFile)|` +
+		`root\.(Create|Link|Mkdir\b|OpenFile|Root|Symlink|WriteFile)|disk\.(Commit|Replace))\w*`)
+	own, _ := filepath.Glob("*.go") // the patterns are valid
+	below, _ := filepath.Glob("internal/*/*.go")
+	var found []string
+	for _, name := range slices.Concat(own, below) {
+		if !strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "internal/hostfs/") {
+			text, err := os.ReadFile(name)
+			testutil.NoError(t, err)
+			found = append(found, bypass.FindAllString(string(text), -1)...)
+		}
+	}
+	testutil.Equal(t, found, []string{"os.MkdirTemp", "os.WriteFile"}) // copyReport writes outside the host's directories
+}

@@ -2,6 +2,7 @@ package datamove
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -11,8 +12,11 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
+	"berth/cmd/berth/internal/hostinit/internal/supervisor"
 	"berth/internal/datadir"
 	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
@@ -136,4 +140,53 @@ func TestApply_UndoesItselfAfterAFailure(t *testing.T) {
 		testutil.Equal(t, contents(t, root), former)
 		testutil.Equal(t, c.Begun(), false)
 	}
+}
+
+func TestUndo_RemovesWhatTheFirstAgentHasMade(t *testing.T) {
+	root, c := dataDir(t), &Change{Patterns: Admission}
+	testutil.NoError(t, errors.Join(root.Remove("node-id"), root.RemoveAll("serf")))
+	before := contents(t, root)
+	testutil.NoError(t, c.Apply(root, hostfs.Self))
+	testutil.Equal(t, contents(t, root)["raft/log"], "former data")
+	testutil.NoError(t, errors.Join(root.WriteFile("node-id", nil, 0o600), c.Undo(root)))
+	testutil.Equal(t, contents(t, root), before)
+}
+
+// service has an agent that holds the lock. The agent ends at the job with the number yieldsAt.
+type service struct {
+	supervisor.Service
+	lock           *os.File
+	jobs, yieldsAt int
+}
+
+func (s *service) Do(context.Context, string) error {
+	if s.jobs++; s.jobs == s.yieldsAt {
+		defer time.Sleep(time.Second) // the next agent starts
+		return s.lock.Close()
+	}
+	return nil
+}
+
+func TestAround_ChangesOnlyWithoutAnAgent(t *testing.T) {
+	for yieldsAt, want := range map[int]error{1: nil, restartTries: nil, restartTries + 1: ErrInUse} {
+		synctest.Test(t, func(t *testing.T) {
+			root := dataDir(t)
+			lock, err := root.Create(datadir.Lock.Name)
+			testutil.NoError(t, err)
+			defer func() { _ = lock.Close() }() // perhaps for the second time
+			testutil.Equal(t, tryLock(lock) && InUse(root.Name()), true)
+			s, locked := &service{lock: lock, yieldsAt: yieldsAt}, false
+			err = Around(t.Context(), s, "restart", root.Name(), func(hostfs.Root) error { locked = InUse(root.Name()); return nil })
+			testutil.Equal(t, errors.Is(err, want), true)
+			testutil.Equal(t, locked, want == nil)
+			testutil.Equal(t, s.jobs, min(yieldsAt, restartTries))
+		})
+	}
+}
+
+func TestAround_StartsNoAgentAfterAFailure(t *testing.T) {
+	s := new(service)
+	err := Around(t.Context(), s, "restart", t.TempDir(), func(hostfs.Root) error { return syscall.EIO })
+	testutil.Equal(t, errors.Is(err, syscall.EIO), true)
+	testutil.Equal(t, s.jobs, 0)
 }
