@@ -21,6 +21,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
@@ -154,6 +155,12 @@ func (r *simRun) before(k kind, name string) error {
 	return nil
 }
 
+func (r *simRun) unchanged() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.lastChange == start
+}
+
 // Write takes the command's output.
 func (r *simRun) Write(line []byte) (int, error) {
 	words := strings.Fields(strings.ReplaceAll(string(line), r.host.root, ""))
@@ -218,6 +225,9 @@ type waits struct {
 func (w waits) Done() <-chan struct{} {
 	if _, caller, _, _ := runtime.Caller(1); filepath.Base(filepath.Dir(caller)) == "backoff" {
 		_ = w.run.before(pause, "wait") // a fault ends the context
+		if w.Err() == nil && w.run.unchanged() {
+			time.Sleep(3 * time.Second) // so recover looks at the cluster four times instead of twenty
+		}
 	}
 	return w.Context.Done()
 }

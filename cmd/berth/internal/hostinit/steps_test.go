@@ -26,6 +26,7 @@ type scenario struct {
 	keys     []string                    // in the cluster afterwards
 	exported string                      // a key that only the former data of a has
 	discards bool                        // the command keeps the former cluster's identity only beside its log
+	byAgent  bool                        // the agent does the job, so the command undoes nothing
 }
 
 // pair makes b a member of a's cluster or, with first == b, the reverse.
@@ -60,7 +61,7 @@ var scenarios = map[string]scenario{
 		a.up()
 		return initJoin(b.joinToken(), true)
 	}},
-	"recover of a server": {keys: []string{"old"}, prepare: func(a, b *simHost) command {
+	"recover of a server": {byAgent: true, keys: []string{"old"}, prepare: func(a, b *simHost) command {
 		pair(a, b, true)
 		b.stop()
 		return recoverFrom("")
@@ -104,6 +105,31 @@ func TestEachStep(t *testing.T) {
 	}
 }
 
+// TestEachStep_OfTheUndo has the power fail while a run takes its changes back after Ctrl-C. DESIGN.md says what is
+// promised then.
+func TestEachStep_OfTheUndo(t *testing.T) {
+	t.Parallel()
+	for name, s := range scenarios {
+		if s.byAgent {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBench(t, s)
+			i := slices.IndexFunc(b.steps, func(s step) bool { return strings.HasPrefix(s.name, "systemctl restart") })
+			b.inUndo = true
+			restart := b.steps[i]
+			b.from(t, func(a *simHost) { b.steps = a.run(b.command, map[step]fault{restart: ctrlC}).steps })
+			undo := slices.IndexFunc(b.steps, func(s step) bool { return s.name == "print Undoing the changes" })
+			for _, at := range b.steps[undo:] {
+				if at.kind == change {
+					t.Run(at.String(), func(t *testing.T) { b.try(t, map[step]fault{restart: ctrlC, at: powerLoss}) })
+				}
+			}
+		})
+	}
+}
+
 // matters is false for a step at which a fault cannot happen, or has the same effect as at another step. Output cannot
 // fail, and ignores Ctrl-C. A boot finds the same disk after each step that follows one change.
 func (b *bench) matters(f fault, at step) bool {
@@ -129,11 +155,12 @@ type bench struct {
 	command command
 	disk    map[string]file
 	running [2]bool
+	inUndo  bool // the runs end while they undo their changes
 
 	// These are of an undisturbed run.
-	steps  []step
-	result string
-	kept   []string
+	steps        []step
+	role, config string
+	kept         []string
 }
 
 func newBench(t *testing.T, s scenario) *bench {
@@ -156,7 +183,7 @@ func newBench(t *testing.T, s scenario) *bench {
 	b.from(t, func(a *simHost) {
 		original := a.lasting()
 		r := a.must(b.command)
-		b.steps, b.result, b.kept = r.steps, a.describe(), a.kept(original, r.out.String())
+		b.steps, b.role, b.config, b.kept = r.steps, a.role(), a.config(), a.kept(original, r.out.String())
 		b.checkData(a, r.out.String())
 		for _, name := range []string{witness, datadir.ServiceJournal.Name} {
 			if _, had := original[name]; had && !slices.Contains(b.kept, name) {
@@ -221,12 +248,17 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 				testutil.Equal(t, slices.Contains(a.keys(), b.exported), true)
 				return
 			}
+			if b.inUndo && errors.Is(again.err, recovery.ErrNoData) { // a client has none of its files in place
+				testutil.Equal(t, a.kept(original, told), slices.Sorted(maps.Keys(original)))
+				return
+			}
 			testutil.NoError(t, again.err)
 		} else if faults[r.struck] == failure && strings.HasPrefix(r.struck.name, "remove ") { // the file stays, and does no harm
 			testutil.NoError(t, os.RemoveAll(filepath.Join(a.root, r.struckPath)))
 		}
-		if got := a.describe(); got != b.result {
-			t.Errorf("the host has\n%s\nAfter an undisturbed run it has\n%s", got, b.result)
+		testutil.Equal(t, a.role(), b.role)
+		if !b.inUndo {
+			testutil.Equal(t, a.config(), b.config)
 		}
 		kept := a.kept(original, told)
 		for _, name := range b.kept {
@@ -320,12 +352,16 @@ func (h *simHost) kept(files map[string]string, told string) (names []string) {
 	return names
 }
 
-// describe returns what must be the same after every run that has finished the job.
-func (h *simHost) describe() string {
-	var b strings.Builder
+// role waits until the agent works, and describes its place in the cluster.
+func (h *simHost) role() string {
 	s := h.await(func(s enroll.Status) bool { return works(s) && s.RootCLI && s.Voter == s.Server }).status()
-	fmt.Fprintf(&b, "server %v, peers %d, ACLs %s, encrypted %v, removed %v, certificate %v\n",
+	return fmt.Sprintf("server %v, peers %d, ACLs %s, encrypted %v, removed %v, certificate %v",
 		s.Server, s.Peers, s.ACLMode, s.Encrypted, s.Removed, privateKey(h.dataDir()) != "")
+}
+
+// config returns each byte of the configuration directory.
+func (h *simHost) config() string {
+	var b strings.Builder
 	config := readDisk(h.t, h.confDir())
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		fmt.Fprintf(&b, "%s %v %q\n", name, config[name].mode, config[name].content)
