@@ -147,6 +147,7 @@ func RefuseFullDisk(dir string) error {
 // end a run at each step in turn, so the other packages of hostinit change files only through this one.
 var Before = func(verb, path string) error { return nil }
 
+// step makes a change unless Before objects. The functions below are those of package os, as steps.
 func step(verb, path string, change func() error) error {
 	if err := Before(verb, path); err != nil {
 		return err
@@ -154,15 +155,12 @@ func step(verb, path string, change func() error) error {
 	return change()
 }
 
-// Remove is os.Remove.
 func Remove(path string) error { return step("remove", path, func() error { return os.Remove(path) }) }
 
-// RemoveAll is os.RemoveAll.
 func RemoveAll(path string) error {
 	return step("remove", path, func() error { return os.RemoveAll(path) })
 }
 
-// Symlink is os.Symlink.
 func Symlink(target, link string) error {
 	return step("link", link, func() error { return os.Symlink(target, link) })
 }
@@ -170,7 +168,6 @@ func Symlink(target, link string) error {
 // Root is a directory in which another user can write, so that no path may lead out of it.
 type Root struct{ *os.Root }
 
-// OpenRoot is os.OpenRoot.
 func OpenRoot(dir string) (Root, error) {
 	root, err := os.OpenRoot(dir)
 	return Root{root}, err

@@ -16,7 +16,8 @@ import (
 func responding(f http.HandlerFunc) Agent { return Agent{Admin: client.InProcess(f)} }
 
 func TestHasLeader_OnlyOnAServer(t *testing.T) {
-	for status, want := range map[string]bool{`{"HasLeader":true,"Server":true}`: true, `{"HasLeader":true}`: false, `{"Server":true}`: false} {
+	statuses := map[string]bool{`{"HasLeader":true,"Server":true}`: true, `{"HasLeader":true}`: false, `{"Server":true}`: false}
+	for status, want := range statuses {
 		a := responding(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, status) })
 		testutil.Equal(t, a.HasLeader(t.Context()), want)
 	}
