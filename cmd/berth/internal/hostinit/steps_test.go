@@ -90,8 +90,12 @@ var scenarios = map[string]scenario{
 // TestEachStep has each fault happen at each step that an undisturbed run takes.
 func TestEachStep(t *testing.T) {
 	t.Parallel()
+	faults := []fault{powerLoss, failure, ctrlC, kill}
+	if testing.Short() {
+		faults = faults[:1]
+	}
 	for name, s := range scenarios {
-		for _, f := range []fault{failure, ctrlC, kill, powerLoss} {
+		for _, f := range faults {
 			t.Run(name+"/"+string(f), func(t *testing.T) {
 				t.Parallel()
 				b := newBench(t, s)
@@ -108,6 +112,9 @@ func TestEachStep(t *testing.T) {
 // TestEachStep_OfTheUndo has the power fail while a run takes its changes back after Ctrl-C. DESIGN.md says what is
 // promised then.
 func TestEachStep_OfTheUndo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes a hundred simulations")
+	}
 	t.Parallel()
 	for name, s := range scenarios {
 		if s.byAgent {
