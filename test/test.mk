@@ -225,7 +225,7 @@ RACE = $(filter-out ./internal/arch ./internal/testkit/dockertest ./internal/tes
 # it reads without its lock (updateLastAppended), and Go cannot suppress a single report. The others are slow and sequential.
 RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddress|^TestSchedule$$
 # These take longest under the race detector, and the daemon's simulations run the same agents and stores.
-RACE_LONG := ./cmd/berth ./store ./test/sim
+RACE_LONG := ./cmd/berth ./cmd/berth/internal/hostinit ./store ./test/sim
 RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
 RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
 RACETEST = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 20m -parallel 4
