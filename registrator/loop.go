@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// loop owns the state: it is the only goroutine that changes it.
+// loop applies the engine's news to the state. While it runs, no other goroutine creates or removes a record.
 func (r *Registrator) loop(ctx context.Context) error {
 	poll := time.NewTicker(addressPoll)
 	defer poll.Stop()

@@ -15,8 +15,7 @@ const (
 	publishMaxGap = 50 * time.Millisecond
 )
 
-// state has the records of the containers, and the parts that work on them. It belongs to the loop, and Registrator.mu
-// guards it.
+// state has the records of the containers, and the parts that work on them. Registrator.mu guards it.
 type state struct {
 	*shared
 	*engineState
