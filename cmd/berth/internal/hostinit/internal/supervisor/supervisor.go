@@ -55,8 +55,10 @@ func (s Systemd) property(ctx context.Context, name string) string {
 	return value
 }
 
+// Active also holds between two agents, as when systemd finishes the restart of a run that was killed.
 func (s Systemd) Active(ctx context.Context) bool {
-	return s.property(ctx, "ActiveState") == "active"
+	state := s.property(ctx, "ActiveState")
+	return state == "active" || (state == "activating" || state == "deactivating") && !s.KeepsFailing(ctx)
 }
 
 func (s Systemd) KeepsFailing(ctx context.Context) bool {

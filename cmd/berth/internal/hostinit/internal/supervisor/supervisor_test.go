@@ -30,7 +30,10 @@ func TestSystemd_State(t *testing.T) {
 	for _, c := range []struct {
 		state, restarts string
 		active, failing bool
-	}{{"active", "0", true, false}, {"activating", "2", false, false}, {"active", "3", true, true}, {"failed", "", false, true}} {
+	}{
+		{"active", "0", true, false}, {"active", "3", true, true}, {"failed", "", false, true}, {"inactive", "0", false, false},
+		{"deactivating", "0", true, false}, {"activating", "2", true, false}, {"activating", "3", false, true},
+	} {
 		s := Systemd{replies{
 			"systemctl show --value --property ActiveState berth.service": c.state,
 			"systemctl show --value --property NRestarts berth.service":   c.restarts,
