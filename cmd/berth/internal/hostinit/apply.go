@@ -242,8 +242,9 @@ func (t *transaction) checkOverrides() error {
 		return !slices.Contains(decisive, key)
 	})
 	if len(keys) > 0 {
+		_, source := actual.UserSetting(keys[0])
 		return fmt.Errorf("%s is read after %s and overrides %v: remove that from it, or rename it",
-			actual.Files[len(actual.Files)-1], FileName, keys)
+			cmp.Or(source, actual.Files[len(actual.Files)-1]), FileName, keys)
 	}
 	return nil
 }
