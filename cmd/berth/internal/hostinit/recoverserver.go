@@ -137,7 +137,9 @@ func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, erro
 		}
 		cfg.Datacenter, cfg.ACL.Primary = b.Datacenter, b.Primary
 		port := strconv.Itoa(cfg.Net.LANPort)
-		seen, latest, err := store.Visit(ctx, cfg, visitor, plain.Each(b.Hosts, func(ip string) string { return net.JoinHostPort(ip, port) }))
+		// An agent that now runs at a former host's address is no witness of the backup's cluster.
+		others := slices.DeleteFunc(slices.Clone(b.Hosts), func(ip string) bool { return ip == r.host.status.Addr })
+		seen, latest, err := store.Visit(ctx, cfg, visitor, plain.Each(others, func(ip string) string { return net.JoinHostPort(ip, port) }))
 		if err != nil {
 			return all, err
 		}
