@@ -125,9 +125,13 @@ func (h *host) show(p *plan) {
 	}
 }
 
-func (h *host) sayHowToStart(then string) {
+func (h *host) sayHowToStart(ctx context.Context, then string) {
 	if exists(sidecar.Socket) {
 		h.say("The agent's container is stopped. Start it with\n\n  docker compose up -d\n\n%s", then)
+		return
+	}
+	if !h.running && (supervisor.Systemd{Programs: h.machine.programs}).Masked(ctx) {
+		h.say("%s is masked. Start the agent with\n\n  systemctl unmask berth && systemctl start berth\n\n%s", supervisor.Unit, then)
 		return
 	}
 	verb := "Start"

@@ -38,7 +38,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 	switch {
 	case err != nil || h.DryRun:
 	case !result.Running:
-		h.sayHowToStart("Then run `berth init` again: it prints the line for other hosts.")
+		h.sayHowToStart(ctx, "Then run `berth init` again: it prints the line for other hosts.")
 	default:
 		h.say("%s is a server of a secured cluster, at %s. Other hosts must reach %s.",
 			p.cfg.Node.Name, p.cfg.Addrs.Advertise, portcheck.Needed(p.cfg))

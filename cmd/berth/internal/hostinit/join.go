@@ -59,9 +59,9 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 		err = fmt.Errorf("%w\nThe join token could not be used for a repair: %w", err, j.enrollErr)
 	case err != nil || h.DryRun:
 	case !result.Running && result.Invites:
-		h.sayHowToStart("Then run this command again: it prints the lines for other hosts.")
+		h.sayHowToStart(ctx, "Then run this command again: it prints the lines for other hosts.")
 	case !result.Running:
-		h.sayHowToStart("`berth health` then tells whether it has joined.")
+		h.sayHowToStart(ctx, "`berth health` then tells whether it has joined.")
 	case p.federation != nil:
 		j.finishDatacenter(p)
 		h.noteBackups(p)

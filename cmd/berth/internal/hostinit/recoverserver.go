@@ -245,7 +245,7 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	r.host.status.Peers = 0
 	r.host.noteBackups(p)
 	if r.host.service == nil {
-		r.host.sayHowToStart("Then run this command again: it names the hosts that are back.")
+		r.host.sayHowToStart(ctx, "Then run this command again: it names the hosts that are back.")
 	}
 	return nil
 }

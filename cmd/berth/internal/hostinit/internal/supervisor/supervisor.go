@@ -46,6 +46,9 @@ func Find(ctx context.Context, programs runner.Runner) Service {
 	return s
 }
 
+// Masked reports whether the unit is installed, and systemd has been told never to start it.
+func (s Systemd) Masked(ctx context.Context) bool { return s.property(ctx, "LoadState") == "masked" }
+
 func (Systemd) String() string { return Unit }
 
 func (Systemd) Environ(context.Context) []string { return nil }
