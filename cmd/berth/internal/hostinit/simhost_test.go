@@ -58,8 +58,8 @@ func (h *simHost) dataDir() string { return filepath.Join(h.root, "data") }
 // install leaves the files of the package, which make a lone server.
 func (h *simHost) install() *simHost {
 	h.write("etc/berth.yaml", "{server: true, bootstrap_expect: 1, data_dir: "+h.dataDir()+"}")
-	h.write("etc/node.yaml", fmt.Sprintf(`{node_name: %s, bind_addr: %s, ports: {http: -1, dns: -1}, recursors: ["127.0.0.1:9"],
-		autopilot: {server_stabilization_time: 1ms}}`, h.name, h.ip))
+	h.write("etc/node.yaml", fmt.Sprintf(`{node_name: %s, bind_addr: %s, ports: {http: -1, dns: -1}, recursors: ["127.0.0.1:9"]}`,
+		h.name, h.ip))
 	return h
 }
 
