@@ -57,7 +57,8 @@ func (s System) Run(ctx context.Context, stdin string, argv ...string) (string, 
 	}
 	cmd := exec.CommandContext(ctx, p, argv[1:]...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not end a cleanup; it ends the others through ctx
-	cmd.WaitDelay = time.Second
+	// On a busy host, the output of a job that has succeeded can take longer than a second to end.
+	cmd.WaitDelay = max(time.Second, s.Limit)
 	var out, complaint bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &complaint
 	if err := cmd.Run(); err != nil {

@@ -30,3 +30,10 @@ func TestSystem_EndsAProgramAtTheLimit(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRun_AJobWaitsForTheOutputOfItsChildren(t *testing.T) {
+	t.Parallel()
+	out, err := System{Limit: JobLimit}.Run(t.Context(), "", "sh", "-c", "(sleep 1.5; echo late) &")
+	testutil.NoError(t, err)
+	testutil.Equal(t, out, "late\n")
+}
