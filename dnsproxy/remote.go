@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/failoverdc"
 	"berth/dnsproxy/wire"
 	"berth/internal/backoff"
 	"berth/internal/host/hostclock"
@@ -19,13 +20,13 @@ import (
 
 // Times and limits of asking other datacenters.
 const (
-	remoteWait   = 3 * time.Second  // one request
-	remoteFresh  = 5 * time.Second  // older rows are used only if a request fails
-	remoteEvery  = 2 * time.Second  // pause between refreshes of names in use
-	remoteInUse  = 30 * time.Second // a name is in use for so long after a question
-	remoteForget = time.Hour        // a name without a question for so long is dropped
-	remoteMax    = 4096             // names kept
-	remoteJobs   = 8                // names refreshed at once
+	remoteWait   = failoverdc.Timeout // one request
+	remoteFresh  = 5 * time.Second    // older rows are used only if a request fails
+	remoteEvery  = 2 * time.Second    // pause between refreshes of names in use
+	remoteInUse  = failoverdc.BusyFor // a name is in use for so long after a question
+	remoteForget = time.Hour          // a name without a question for so long is dropped
+	remoteMax    = 4096               // names kept
+	remoteJobs   = 8                  // names refreshed at once
 )
 
 // remoteKey is a name in another datacenter.

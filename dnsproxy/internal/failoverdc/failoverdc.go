@@ -26,10 +26,10 @@ import (
 // Times of following a datacenter.
 const (
 	IdlePause = 30 * time.Second // between requests while no query needs the datacenter
-	BusyPause = time.Second      // between requests for busyFor after such a query, and after the first failure
+	BusyPause = time.Second      // between requests for BusyFor after such a query, and after the first failure
 	MaxDelay  = time.Second      // the longest that a query waits before it takes the last known instances
 	Timeout   = 3 * time.Second  // of one request
-	busyFor   = 30 * time.Second
+	BusyFor   = 30 * time.Second
 
 	NoticeWithin = IdlePause + 5*Timeout // an agent finds within this time that it has lost a datacenter
 )
@@ -187,7 +187,7 @@ func (s *Site) Last() choice.Standby {
 func (s *Site) Use(now time.Time) *Refresh {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if hostclock.Steady(now)-s.used >= int64(busyFor) {
+	if hostclock.Steady(now)-s.used >= int64(BusyFor) {
 		s.awaited = &Refresh{make(chan struct{}), now.Add(MaxDelay)}
 		signal.Wake(s.needed)
 	}
@@ -241,7 +241,7 @@ func (s *Site) store(entries []*berth.HealthEntry, healthy bool, err error) (inU
 		close(s.awaited.done)
 		s.awaited = nil
 	}
-	return hostclock.Steady(time.Now())-s.used < int64(busyFor)
+	return hostclock.Steady(time.Now())-s.used < int64(BusyFor)
 }
 
 // Hosts returns the services by the names that SERVICE_HOSTS gives them in their failover datacenters.

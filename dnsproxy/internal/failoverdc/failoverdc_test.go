@@ -111,7 +111,7 @@ func TestUse_RefreshesAtOnceAndThenOftenForAWhile(t *testing.T) {
 		testutil.Equal(t, site.Use(time.Now()).Wait(t.Context()), true)
 		testutil.Equal(t, len(site.Last().Entries), 1)
 		testutil.Equal(t, site.Use(time.Now()) == nil, true)
-		testutil.Equal(t, f.pass(busyFor), int(busyFor/BusyPause))
+		testutil.Equal(t, f.pass(BusyFor), int(BusyFor/BusyPause))
 		testutil.Equal(t, f.pass(IdlePause), 1)
 	})
 }
