@@ -25,7 +25,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	defer release()
-	p, err := (&founder{host: h, datacenter: o.Datacenter}).planFirst()
+	p, err := (&founder{host: h}).planFirst()
 	if err != nil {
 		return Result{}, err
 	}
@@ -51,10 +51,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 }
 
 // founder plans a run of First.
-type founder struct {
-	host       *host
-	datacenter string // "": that of the configuration
-}
+type founder struct{ host *host }
 
 func (f *founder) planFirst() (p *plan, err error) {
 	s, cfg := f.host.status, f.host.cfg
@@ -109,9 +106,9 @@ func (f *founder) checkExisting(key string) error {
 }
 
 func (f *founder) keepsDatacenter() error {
-	if name := f.host.cfg.Node.Datacenter; f.datacenter != "" && f.datacenter != name {
+	if name := f.host.cfg.Node.Datacenter; f.host.Datacenter != "" && f.host.Datacenter != name {
 		return fmt.Errorf("this host is a server of datacenter %s, which cannot be renamed. To add a datacenter to "+
-			"a cluster, run `berth init -join TOKEN -datacenter %s` on its first host", name, f.datacenter)
+			"a cluster, run `berth init -join TOKEN -datacenter %s` on its first host", name, f.host.Datacenter)
 	}
 	return nil
 }
@@ -135,11 +132,11 @@ func (f *founder) planNew(p *plan, key string, former, openDNS bool) error {
 	if err := f.checkStandalone(key, !certified); err != nil {
 		return err
 	}
-	if f.datacenter != "" {
-		if err := f.host.checkDatacenter(f.datacenter, ""); err != nil {
+	if f.host.Datacenter != "" {
+		if err := f.host.checkDatacenter(f.host.Datacenter, ""); err != nil {
 			return err
 		}
-		p.file = p.file.With("datacenter", f.datacenter)
+		p.file = p.file.With("datacenter", f.host.Datacenter)
 	}
 	switch {
 	case certified:
@@ -162,7 +159,7 @@ func (p *plan) newAuthority(context.Context) (*hostcert.Credentials, error) {
 // checkStandalone keeps `berth init` from making a separate cluster of a host that is configured to federate.
 // key is the gossip key that the host would have; "" for a new one, or with host certificates.
 func (f *founder) checkStandalone(key string, isNew bool) error {
-	cfg, name := f.host.cfg, cmp.Or(f.datacenter, f.host.cfg.Node.Datacenter)
+	cfg, name := f.host.cfg, cmp.Or(f.host.Datacenter, f.host.cfg.Node.Datacenter)
 	primary, _ := cfg.UserSetting("primary_datacenter")
 	var setting string
 	switch {

@@ -29,7 +29,7 @@ var (
 	Membership = datadir.Membership()
 )
 
-// RaftDir has a server's log.
+// RaftDir has a server's log. It is spelt as in Membership, without the slash that ends datadir.Raft.Name.
 const RaftDir = "raft"
 
 // Change moves files of the data directory aside, and gives the agent the cluster's keys.
