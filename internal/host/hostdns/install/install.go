@@ -62,6 +62,9 @@ func Install(ctx context.Context, h *hostdns.Host, o Options) error {
 	}
 	defer revoke()
 	names, failure := p.preflight(ctx)
+	if ctx.Err() != nil { // which has made the tests fail
+		return errInterrupted
+	}
 	if failure != nil && !o.DryRun {
 		return failure
 	}
@@ -187,10 +190,14 @@ func (p *plan) applyAndUnlock(ctx context.Context, names []string, unlock func()
 	err := p.transact(r, func() error {
 		retired.files()
 		r.Changes = p.changes
-		if err := p.change(ctx, retired.r.Changes); err != nil {
-			return cmp.Or(context.Cause(ctx), err) // an interruption kills the running program
+		err := p.change(ctx, retired.r.Changes)
+		if err == nil {
+			err = p.test(ctx, names)
 		}
-		return p.test(ctx, names)
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err) // an interruption kills the running program or lookup
+		}
+		return nil
 	})
 	unlock()
 	if err == nil && p.o.Confirm > 0 {

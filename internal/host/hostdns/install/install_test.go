@@ -3,7 +3,9 @@ package install
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -175,6 +177,33 @@ func TestInstall_Interrupted(t *testing.T) {
 	cancel(errors.New("hangup"))
 	hosttest.WantError(t, <-done, "hangup", "as before")
 	testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+}
+
+// cancelAt ends a context when a text is printed.
+type cancelAt struct {
+	text   string
+	cancel context.CancelCauseFunc
+}
+
+func (c cancelAt) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), c.text) {
+		c.cancel(errors.New("interrupt signal received"))
+	}
+	return len(p), nil
+}
+
+// TestInstall_CtrlC: the error names the interruption, and not the lookup that it has cut short.
+func TestInstall_CtrlC(t *testing.T) {
+	for text, want := range map[string]string{
+		"berth at ":                    "interrupted, and nothing was changed",
+		"Test of this host's resolver": "interrupt signal received; rolled back, everything is as before",
+	} {
+		b := hosttest.New(t)
+		ctx, cancel := context.WithCancelCause(t.Context())
+		b.Details = cancelAt{text, cancel}
+		testutil.Equal(t, fmt.Sprint(Install(ctx, b.Host, Options{Yes: true, Services: []string{"web"}})), want)
+		testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+	}
 }
 
 // TestUninstall_AfterACrash: install died between two changes.

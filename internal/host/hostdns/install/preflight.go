@@ -15,6 +15,8 @@ import (
 	"berth/internal/host/sockets"
 )
 
+var errInterrupted = errors.New("interrupted, and nothing was changed")
+
 // checkBridges stops an installation that would leave containers without DNS. Closed ports of services do not stop it,
 // since it does not make them worse.
 func (p *plan) checkBridges(ctx context.Context) error {
@@ -24,7 +26,7 @@ func (p *plan) checkBridges(ctx context.Context) error {
 	}
 	report := bridgeprobe.Examine(ctx, p.h, at, p.o.Domain)
 	if ctx.Err() != nil {
-		return errors.New("interrupted, and nothing was changed")
+		return errInterrupted
 	}
 	stops := report.NoDNS()
 	for _, f := range report.All() {
