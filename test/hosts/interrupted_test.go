@@ -10,6 +10,16 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
+// killAtRestart kills the next command that restarts a unit, as soon as systemd has its job.
+const killAtRestart = `cat >/usr/local/sbin/systemctl <<'END'
+#!/bin/sh
+[ "$1" = restart ] || exec /usr/bin/systemctl "$@"
+rm "$0"
+/usr/bin/systemctl --no-block "$@"
+kill -9 $PPID
+END
+chmod +x /usr/local/sbin/systemctl`
+
 // TestInit_AfterTrouble has what the simulation in hostinit lacks: systemd's jobs, real ports, and a masked unit.
 func TestInit_AfterTrouble(t *testing.T) {
 	testutil.Long(t)
@@ -31,6 +41,7 @@ func TestInit_AfterTrouble(t *testing.T) {
 	}
 
 	reset("systemctl mask berth")
+	says("berth init -dry-run", "since berth.service is masked")
 	says("berth init", "systemctl unmask berth")
 
 	reset("systemctl unmask berth; systemctl start berth")
@@ -40,16 +51,17 @@ func TestInit_AfterTrouble(t *testing.T) {
 	// The first run dies as soon as systemd has its job, and the second one begins between two agents.
 	reset("systemctl start berth")
 	h.Await("berth kv put colour blue")
-	h.Sh(`cat >/usr/local/sbin/systemctl <<'END'
-#!/bin/sh
-[ "$1" = restart ] || exec /usr/bin/systemctl "$@"
-rm "$0"
-/usr/bin/systemctl --no-block "$@"
-kill -9 $PPID
-END
-chmod +x /usr/local/sbin/systemctl`)
+	h.Sh(killAtRestart)
 	says("berth init || berth init", "is a server of a secured cluster")
 	testutil.Equal(t, strings.TrimSpace(h.Sh("berth kv get colour; berth snapshot save /root/backup.snap >/dev/null")), "blue")
+
+	// This time the agent comes up without its certificate, and the user asks the doctor first.
+	reset("systemctl start berth")
+	h.Await("berth kv get -recurse")
+	h.Sh(killAtRestart)
+	h.Sh("! berth init")
+	h.Await("berth doctor | tr -s ' \\n' ' ' | grep 'was interrupted here, just repeat'")
+	says("berth init", "is a server of a secured cluster")
 
 	// The package's server now listens where the backup's one did.
 	reset("systemctl start berth")

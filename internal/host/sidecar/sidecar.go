@@ -28,6 +28,7 @@ const PathState = "/state"
 // State describes the agent.
 type State struct {
 	Ready    bool
+	Starting bool     // it runs, and is not ready yet
 	Failures int      // in a row
 	Environ  []string // is part of its configuration
 }

@@ -73,6 +73,11 @@ func Run(ctx context.Context, cfg Config) {
 
 func (s *supervisor) isReady() bool { return s.agent != nil && signal.Closed(s.agent.ready) }
 
+func (s *supervisor) state() State {
+	ready := s.isReady()
+	return State{Ready: ready, Starting: s.agent != nil && !ready, Failures: s.failures, Environ: s.Environ}
+}
+
 func (s *supervisor) start() {
 	if s.retry = nil; s.agent == nil {
 		s.agent = spawn(s.Config)
@@ -133,7 +138,7 @@ func (s *supervisor) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+PathState, func(w http.ResponseWriter, r *http.Request) {
 		var state State
-		if s.do(r, func() { state = State{s.isReady(), s.failures, s.Environ} }) {
+		if s.do(r, func() { state = s.state() }) {
 			_ = json.NewEncoder(w).Encode(state) // the client sees a short body as an error
 		}
 	})

@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// fakeAgent appends what happens to it to the file log. It cannot start while there is a file broken, and ends without an
-// error at SIGUSR1, as an agent does after a leave.
+// fakeAgent appends what happens to it to the file log. It cannot start while there is a file broken, does not get ready
+// if there is a file slow, and ends without an error at SIGUSR1, as an agent does after a leave.
 func fakeAgent(dir string) int {
 	note := func(event any) {
 		if f, err := os.OpenFile(filepath.Join(dir, "log"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err == nil {
@@ -46,7 +46,10 @@ func fakeAgent(dir string) int {
 	socket := sdnotify.FromContext(sdnotify.Claim(context.Background()))
 	_ = os.WriteFile(filepath.Join(dir, "pid"), fmt.Append(nil, os.Getpid()), 0o600)
 	note("start")
-	for _ = socket.Ready(); ; {
+	if _, err := os.Stat(filepath.Join(dir, "slow")); err != nil {
+		_ = socket.Ready()
+	}
+	for {
 		select {
 		case s := <-signals:
 			if note(s); s != syscall.SIGHUP {
@@ -116,7 +119,7 @@ func (c *container) await(want State, log string) {
 		if err := json.NewDecoder(response.Body).Decode(&s); err != nil {
 			return err
 		}
-		if s.Ready != want.Ready || s.Failures < want.Failures || c.log() != log {
+		if s.Ready != want.Ready || s.Starting != want.Starting || s.Failures < want.Failures || c.log() != log {
 			return fmt.Errorf("%+v after %q, want %+v after %q", s, c.log(), want, log)
 		}
 		return nil
@@ -154,6 +157,13 @@ func TestSupervisor_OutlastsAnAgentThatCannotStart(t *testing.T) {
 	c.do("restart", http.StatusConflict)
 	testutil.NoError(t, os.Remove(c.path("broken")))
 	c.await(State{Ready: true}, "start")
+}
+
+func TestSupervisor_TellsAStartingAgentFromAStoppedOne(t *testing.T) {
+	c := newContainer(t)
+	testutil.NoError(t, os.WriteFile(c.path("slow"), nil, 0o600))
+	c.start(0)
+	c.await(State{Starting: true}, "start")
 }
 
 func TestSupervisor_LeavesAnAgentDownThatHasLeft(t *testing.T) {

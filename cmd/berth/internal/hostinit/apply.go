@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"berth"
@@ -67,7 +68,7 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	case h.service == nil && h.running && p.data != nil && !p.data.Harmless:
 		return Result{}, errNoUnit
 	case h.DryRun:
-		h.show(p)
+		h.show(ctx, p)
 		return Result{}, nil
 	case ctx.Err() != nil:
 		return Result{}, ctx.Err()
@@ -101,7 +102,7 @@ func (h *host) hadSecrets() bool {
 		h.cfg.ACL.Mode() != berth.ACLOff || len(h.status.UserData) > 0
 }
 
-func (h *host) show(p *plan) {
+func (h *host) show(ctx context.Context, p *plan) {
 	h.say("Dry run: nothing is changed. Without -dry-run this command would")
 	if h.isNew() {
 		h.say("  write %s", filepath.Join(h.confDir, newinstall.FileName))
@@ -120,6 +121,8 @@ func (h *host) show(p *plan) {
 		h.say("  restart %s, and wait until this host resolves the cluster's names", h.service)
 	case h.needsNoRestart(p):
 		h.say("  reload the agent")
+	case supervisor.Masked(ctx, h.machine.programs):
+		h.say("  say how to start the agent, since %s is masked", supervisor.Unit)
 	default:
 		h.say("  say how to start the agent, since there is no systemd unit %s", supervisor.Unit)
 	}
@@ -130,13 +133,14 @@ func (h *host) sayHowToStart(ctx context.Context, then string) {
 		h.say("The agent's container is stopped. Start it with\n\n  docker compose up -d\n\n%s", then)
 		return
 	}
-	if !h.running && (supervisor.Systemd{Programs: h.machine.programs}).Masked(ctx) {
-		h.say("%s is masked. Start the agent with\n\n  systemctl unmask berth && systemctl start berth\n\n%s", supervisor.Unit, then)
-		return
-	}
 	verb := "Start"
 	if h.running {
 		verb = "Restart"
+	}
+	if supervisor.Masked(ctx, h.machine.programs) {
+		h.say("%s is masked. %s the agent with\n\n  systemctl unmask berth && systemctl %s berth\n\n%s",
+			supervisor.Unit, verb, strings.ToLower(verb), then)
+		return
 	}
 	h.say("This host has no systemd unit %s. %s the agent with\n\n  berth agent -config-dir %s\n\n%s",
 		supervisor.Unit, verb, h.confDir, then)

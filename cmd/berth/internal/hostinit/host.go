@@ -177,10 +177,13 @@ func (h *host) readState(ctx context.Context) (err error) {
 		if client.HasStatus(err, http.StatusNotFound) {
 			return localagent.ErrOlder
 		}
-		if !datamove.InUse(h.dataDir) && (h.service == nil || !h.service.Active(ctx) || h.mayReplaceData && h.service.KeepsFailing(ctx)) {
+		// The service ends a restart whose command was killed. The agent is looked for second, since it may come up meanwhile.
+		late := time.Now().After(end)
+		changing := !late && h.service != nil && h.service.Changing(ctx) && !h.service.KeepsFailing(ctx)
+		if !changing && !h.hasAgent(ctx) {
 			break
 		}
-		if time.Now().After(end) {
+		if late {
 			return fmt.Errorf("the agent runs, but does not respond at %s: restart or stop it first",
 				filepath.Join(h.dataDir, enroll.AdminSocket))
 		}
@@ -202,6 +205,11 @@ func (h *host) readState(ctx context.Context) (err error) {
 		slices.Sort(h.status.Members)
 	}
 	return nil
+}
+
+// hasAgent reports whether one runs, which need not respond.
+func (h *host) hasAgent(ctx context.Context) bool {
+	return datamove.InUse(h.dataDir) || h.service != nil && h.service.Active(ctx) && !(h.mayReplaceData && h.service.KeepsFailing(ctx))
 }
 
 // isNew reports whether the host has neither a configuration nor data.

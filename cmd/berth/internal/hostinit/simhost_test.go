@@ -38,6 +38,7 @@ type simHost struct {
 	t              *testing.T
 	name, ip, root string
 	other          *simHost
+	queued         atomic.Bool // systemd has a job for the unit
 
 	mu        sync.Mutex
 	agent     *simAgent // nil: none is open
@@ -181,6 +182,10 @@ func (h *simHost) systemctl(args []string) (string, error) {
 		return "active", nil
 	case slices.Contains(args, "ActiveState") && failed:
 		return "failed", nil
+	case slices.Contains(args, "ActiveState") && h.queued.Load():
+		return "activating", nil
+	case slices.Contains(args, "Job") && h.queued.Load():
+		return "17", nil
 	}
 	return "", nil
 }

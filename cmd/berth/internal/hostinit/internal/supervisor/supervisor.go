@@ -26,6 +26,7 @@ type Service interface {
 	fmt.Stringer
 	Environ(context.Context) []string // the agent's variables, if they are known
 	Active(context.Context) bool
+	Changing(context.Context) bool // it is starting, restarting or stopping the agent
 	KeepsFailing(context.Context) bool
 	Do(ctx context.Context, verb string) error // start, restart or stop
 	Log(context.Context) string                // follows an error
@@ -47,7 +48,9 @@ func Find(ctx context.Context, programs runner.Runner) Service {
 }
 
 // Masked reports whether the unit is installed, and systemd has been told never to start it.
-func (s Systemd) Masked(ctx context.Context) bool { return s.property(ctx, "LoadState") == "masked" }
+func Masked(ctx context.Context, programs runner.Runner) bool {
+	return Systemd{programs}.property(ctx, "LoadState") == "masked"
+}
 
 func (Systemd) String() string { return Unit }
 
@@ -58,11 +61,9 @@ func (s Systemd) property(ctx context.Context, name string) string {
 	return value
 }
 
-// Active also holds between two agents, as when systemd finishes the restart of a run that was killed.
-func (s Systemd) Active(ctx context.Context) bool {
-	state := s.property(ctx, "ActiveState")
-	return state == "active" || (state == "activating" || state == "deactivating") && !s.KeepsFailing(ctx)
-}
+func (s Systemd) Active(ctx context.Context) bool { return s.property(ctx, "ActiveState") == "active" }
+
+func (s Systemd) Changing(ctx context.Context) bool { return s.property(ctx, "Job") != "" }
 
 func (s Systemd) KeepsFailing(ctx context.Context) bool {
 	restarts, _ := strconv.Atoi(s.property(ctx, "NRestarts")) // unknown: none
@@ -96,6 +97,8 @@ func (c container) state(ctx context.Context) (s sidecar.State) {
 func (c container) Environ(ctx context.Context) []string { return c.state(ctx).Environ }
 
 func (c container) Active(ctx context.Context) bool { return c.state(ctx).Ready }
+
+func (c container) Changing(ctx context.Context) bool { return c.state(ctx).Starting }
 
 func (c container) KeepsFailing(ctx context.Context) bool { return c.state(ctx).Failures >= crashLoop }
 

@@ -28,17 +28,19 @@ func (r replies) Run(ctx context.Context, _ string, argv ...string) (string, err
 
 func TestSystemd_State(t *testing.T) {
 	for _, c := range []struct {
-		state, restarts string
-		active, failing bool
+		state, restarts, job string
+		active, failing      bool
 	}{
-		{"active", "0", true, false}, {"active", "3", true, true}, {"failed", "", false, true}, {"inactive", "0", false, false},
-		{"deactivating", "0", true, false}, {"activating", "2", true, false}, {"activating", "3", false, true},
+		{"active", "0", "", true, false}, {"active", "3", "", true, true}, {"failed", "", "", false, true},
+		{"inactive", "0", "17", false, false}, {"activating", "2", "17", false, false}, {"activating", "3", "", false, true},
 	} {
 		s := Systemd{replies{
 			"systemctl show --value --property ActiveState berth.service": c.state,
 			"systemctl show --value --property NRestarts berth.service":   c.restarts,
+			"systemctl show --value --property Job berth.service":         c.job,
 		}}
 		testutil.Equal(t, s.Active(t.Context()), c.active)
+		testutil.Equal(t, s.Changing(t.Context()), c.job != "")
 		testutil.Equal(t, s.KeepsFailing(t.Context()), c.failing)
 	}
 }
@@ -60,13 +62,14 @@ func TestSystemd_Log(t *testing.T) {
 func TestContainer(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+sidecar.PathState, func(w http.ResponseWriter, _ *http.Request) {
-		testutil.NoError(t, json.NewEncoder(w).Encode(sidecar.State{Failures: 3, Environ: []string{"BERTH_SERVER=true"}}))
+		testutil.NoError(t, json.NewEncoder(w).Encode(sidecar.State{Starting: true, Failures: 3, Environ: []string{"BERTH_SERVER=true"}}))
 	})
 	mux.HandleFunc("POST /stop", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("POST /start", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "it has failed", http.StatusConflict) })
 	c := container{client.InProcess(mux)}
 	testutil.Equal(t, c.Environ(t.Context()), []string{"BERTH_SERVER=true"})
 	testutil.Equal(t, c.Active(t.Context()), false)
+	testutil.Equal(t, c.Changing(t.Context()), true)
 	testutil.Equal(t, c.KeepsFailing(t.Context()), true)
 	testutil.Equal(t, fmt.Sprint(c.Do(t.Context(), "start")), "it has failed")
 	ended, cancel := context.WithCancel(t.Context())
