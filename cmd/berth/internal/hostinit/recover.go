@@ -5,7 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
@@ -65,6 +69,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	switch {
 	case leads && exists(out.mark):
 		h.say("The recovery that was interrupted here has succeeded.")
+		r.noteKept(recovery.KeptPrefix + "*")
 	case leads:
 		r.export() // a run that was killed before its first move has left the mark of an export too
 		return out, err
@@ -249,6 +254,9 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 			done = s.History != r.host.status.History || s.Peers == 0
 		}
 		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.host.status.RootCLI) {
+			if step == recovery.Continue {
+				r.noteKept(recovery.KeptPrefix + "*")
+			}
 			return nil
 		}
 		if time.Now().After(end) {
@@ -257,6 +265,14 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 		if backoff.Sleep(ctx, localagent.PollEvery) != nil {
 			return errors.New("interrupted. The agent goes on with the recovery: run this command again to see the result")
 		}
+	}
+}
+
+// noteKept names the newest directory of former files that matches a pattern, if there is one.
+func (r *recoverer) noteKept(pattern string) {
+	if dirs, _ := fs.Glob(os.DirFS(r.host.dataDir), pattern); len(dirs) > 0 { // the pattern is valid
+		r.host.say("This host's former files are in %s. They contain secrets: delete them once all is well.",
+			filepath.Join(r.host.dataDir, slices.Max(dirs)))
 	}
 }
 

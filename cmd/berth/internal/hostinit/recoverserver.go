@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,9 +47,19 @@ func (r *recoverer) newestBackup() string {
 
 // isUnused reports whether this host runs the lone server that the package starts, and has nothing there.
 func (r *recoverer) isUnused() bool {
-	s := r.host.status
 	alone := r.host.cfg != nil && r.host.file == "" && r.host.cfg.Store.Server && len(r.host.cfg.Store.Join.LAN) == 0
-	return alone && s.Peers+len(s.Members)+len(s.UserData)+len(s.Datacenters) == 0
+	return alone && r.hasNothing()
+}
+
+func (r *recoverer) hasNothing() bool {
+	s := r.host.status
+	return s.Peers+len(s.Members)+len(s.UserData)+len(s.Datacenters) == 0
+}
+
+// resumes reports whether a run was killed after the user's consent, without its configuration or its files in place.
+func (r *recoverer) resumes() bool {
+	inPlace := r.host.file != "" && exists(datadir.Recovering.In(r.host.dataDir).Path)
+	return exists(datadir.RecoveryBegun.In(r.host.dataDir).Path) && !inPlace
 }
 
 func (r *recoverer) decideBackup(ctx context.Context, file string) (recovery.Plan, error) {
@@ -103,7 +112,7 @@ func (r *recoverer) inBackup() bool {
 
 // isForeign reports whether this host belongs to a cluster that has nothing to do with the backup.
 func (r *recoverer) isForeign() bool {
-	if r.backup == nil || r.host.credentials == nil && (r.host.status.Cluster == "" || r.isUnused()) {
+	if r.backup == nil || r.host.credentials == nil && (r.host.status.Cluster == "" || r.isUnused() || r.resumes() && r.hasNothing()) {
 		return false
 	}
 	var roster *hostcert.Roster
@@ -123,7 +132,7 @@ func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, erro
 	b, cfg := r.backup, r.host.cfg.Store
 	all := recovery.Survey{Node: cfg.NodeName, Datacenter: b.Datacenter}
 	// Without a roster, a backup from before 0.4.0 does not show whether it is of this host's cluster.
-	if r.host.running && !r.host.hasLeft() && (r.inBackup() || b.Roster == nil && !r.host.status.HasLeader) {
+	if r.host.running && !r.host.hasLeft() && (r.inBackup() || b.Roster == nil && !r.host.status.HasLeader && !r.isUnused()) {
 		own, err := r.survey(ctx)
 		if err != nil {
 			return all, err
@@ -149,6 +158,9 @@ func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, erro
 	}
 	for _, srv := range all.Servers {
 		b.Replaces = append(b.Replaces, srv.Cluster)
+	}
+	if r.resumes() && r.host.status.Peers == 0 { // a boot has started the lone server whose data is to give way
+		all.Servers = slices.DeleteFunc(all.Servers, func(s recovery.Server) bool { return s.Node == all.Node && s.Datacenter == all.Datacenter })
 	}
 	all.Primary = b.Primary
 	return all, nil
@@ -234,14 +246,12 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if err := r.mark(datadir.RecoveryBegun); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	defer func() { _ = hostfs.Remove(datadir.RecoveryBegun.In(r.host.dataDir).Path) }() // it only adds to an error's text
+	defer func() { _ = hostfs.Remove(datadir.RecoveryBegun.In(r.host.dataDir).Path) }() // else the next run does
 	t := &transaction{host: r.host, plan: p}
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
-	if kept := filepath.Join(r.host.dataDir, p.data.Aside()); exists(kept) {
-		r.host.say("This host's former files are in %s. They contain secrets: delete them once all is well.", kept)
-	}
+	r.noteKept(p.data.Aside())
 	r.host.status.Peers = 0
 	r.host.noteBackups(p)
 	if r.host.service == nil {

@@ -74,6 +74,14 @@ var scenarios = map[string]scenario{
 		a.stop()
 		return recoverFrom(backup)
 	}},
+	"recover of the package's server with a backup": {discards: true, keys: []string{"old"}, prepare: func(a, b *simHost) command {
+		a.install().up()
+		b.install().up().must(initFirst)
+		b.put("old")
+		backup := b.saveBackup()
+		b.stop()
+		return recoverFrom(backup)
+	}},
 	"recover of a client": {prepare: func(a, b *simHost) command {
 		pair(b, a, false)
 		b.stop()
@@ -232,6 +240,7 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 	b.from(t, func(a *simHost) {
 		t := a.t
 		original, config, asides := a.lasting(), readDisk(t, a.confDir()), a.asides()
+		formerConfig := a.config()
 		r := a.run(b.command, faults)
 		told := r.out.String()
 		defer func() {
@@ -257,6 +266,7 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 			again := a.run(next, nil)
 			told += "--- the second run:\n" + again.out.String()
 			if errors.Is(again.err, recovery.ErrHasLeader) && !b.running[0] { // the boot has started a server that was only stopped
+				testutil.Equal(t, a.config(), formerConfig)
 				testutil.Equal(t, a.lasting(), original)
 				a.checkExports()
 				testutil.Equal(t, slices.Contains(a.keys(), b.exported), true)
@@ -267,6 +277,9 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 				return
 			}
 			testutil.NoError(t, again.err)
+			if strings.Contains(again.out.String(), "another cluster") {
+				t.Error("the second run speaks of another cluster")
+			}
 		} else if faults[r.struck] == failure && strings.HasPrefix(r.struck.name, "remove ") { // the file stays, and does no harm
 			testutil.NoError(t, os.RemoveAll(filepath.Join(a.root, r.struckPath)))
 		}

@@ -1,0 +1,62 @@
+package hostinit
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"berth/internal/testkit/testutil"
+	"berth/store/gossip"
+)
+
+// TestInit_WaitsForAJob has a unit whose start is queued, as behind a network that is not online yet.
+func TestInit_WaitsForAJob(t *testing.T) {
+	t.Parallel()
+	for name, lasts := range map[string]time.Duration{"that ends": 5 * time.Second, "that does not": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			newSite(t).simulate(t, func(a, _ *simHost) {
+				a.install().up().must(initFirst)
+				a.stop()
+				a.queued.Store(true)
+				defer time.AfterFunc(lasts, func() { _ = a.start(); a.queued.Store(false) }).Stop()
+				out := a.must(initFirst).out.String()
+				testutil.Equal(a.t, strings.Contains(out, "There is nothing to change."), lasts < startupLimit)
+			})
+		})
+	}
+}
+
+// TestRecover_RightAfterTheInstallation has a backup that does not show which servers are its own, since it has no roster.
+func TestRecover_RightAfterTheInstallation(t *testing.T) {
+	t.Parallel()
+	newSite(t).simulate(t, func(a, b *simHost) {
+		key := "encrypt: " + gossip.NewKey()
+		a.install().write("etc/key.yaml", key)
+		b.install().write("etc/key.yaml", key)
+		b.up().must(initFirst)
+		b.put("old")
+		backup := b.saveBackup()
+		b.stop()
+		a.must(func(ctx context.Context, o Options) error {
+			testutil.NoError(a.t, a.start())
+			return recoverFrom(backup)(ctx, o)
+		})
+		testutil.Equal(a.t, a.keys(), []string{"old"})
+	})
+}
+
+func TestRecover_NamesTheAgentsCopy(t *testing.T) {
+	t.Parallel()
+	newSite(t).simulate(t, func(a, b *simHost) {
+		pair(a, b, true)
+		b.stop()
+		a.write("data/before-recover-19990101T000000.000/raft/record", "of an earlier recovery")
+		out := a.must(recoverFrom("")).out.String()
+		dirs := a.asides()
+		testutil.Equal(a.t, len(dirs), 2)
+		if !strings.Contains(out, dirs[1]) || strings.Contains(out, dirs[0]) {
+			a.t.Errorf("want only %s in\n%s", dirs[1], out)
+		}
+	})
+}
