@@ -87,9 +87,6 @@ func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
 	case !h.needsNoRestart(p):
 		return Result{}, nil
 	}
-	if err := h.await(ctx, p); err != nil {
-		return Result{}, err
-	}
 	if _, err := running.Agent.Agent().Reload(ctx); err != nil {
 		h.say("Backups begin at the agent's next start, because its reload has failed: %v", err)
 	}
@@ -177,6 +174,8 @@ func (t *transaction) run(ctx context.Context) error {
 	}
 	change := func(root hostfs.Root) error { return t.move.Apply(root, t.host.owner) }
 	switch {
+	case t.host.service == nil && t.host.needsNoRestart(t.plan):
+		return t.host.await(ctx, t.plan)
 	case t.host.service == nil && t.host.running:
 		root, err := hostfs.OpenRoot(t.host.dataDir)
 		if err != nil {

@@ -32,7 +32,7 @@ func (h *host) await(ctx context.Context, p *plan) error {
 			return nil
 		case time.Now().After(end):
 			return fmt.Errorf("after %v %s", readyLimit, missing)
-		case tries%10 == 0 && !h.inForce(p) && h.service.KeepsFailing(ctx):
+		case tries%10 == 0 && h.service != nil && !h.inForce(p) && h.service.KeepsFailing(ctx):
 			return fmt.Errorf("%s does not stay up", h.service)
 		}
 		if err := backoff.Sleep(ctx, localagent.PollEvery); err != nil {

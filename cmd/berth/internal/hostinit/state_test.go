@@ -2,10 +2,16 @@ package hostinit
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"berth/cmd/berth/internal/hostinit/internal/conffile"
+	"berth/cmd/berth/internal/hostinit/internal/supervisor"
+	"berth/internal/host/runner"
+	"berth/internal/join/enroll"
 	"berth/internal/testkit/testutil"
 	"berth/store/gossip"
 )
@@ -25,6 +31,28 @@ func TestInit_WaitsForAJob(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestInit_WithoutAUnit has a server of 0.3.0, which lacks only its backups, and whose agent was started by hand.
+func TestInit_WithoutAUnit(t *testing.T) {
+	t.Parallel()
+	newSite(t).simulate(t, func(a, b *simHost) {
+		pair(a, b, true)
+		b.stop()
+		a.await(func(s enroll.Status) bool { return !s.HasLeader })
+		text, err := os.ReadFile(filepath.Join(a.confDir(), FileName))
+		testutil.NoError(a.t, err)
+		a.write("etc/"+FileName, string(conffile.Text(text).Without("backup")))
+		before := a.config()
+		r := a.run(func(ctx context.Context, o Options) error {
+			o.machine.findService = func(context.Context, runner.Runner) supervisor.Service { return nil }
+			return initFirst(ctx, o)
+		}, nil)
+		if out := r.out.String(); !strings.Contains(out, "no leader") || !strings.Contains(out, "All changes were undone") {
+			a.t.Errorf("the output is\n%s", out)
+		}
+		testutil.Equal(a.t, a.config(), before)
+	})
 }
 
 // TestRecover_RightAfterTheInstallation has a backup that does not show which servers are its own, since it has no roster.
