@@ -33,7 +33,7 @@ func NewReader(o Options, httpGet func(url string) []byte) (*Reader, error) {
 		return nil, fmt.Errorf("constraint: %w", err)
 	}
 	if !o.AllowTemplateHTTP {
-		httpGet = nil
+		httpGet = tagtemplate.NoHTTP
 	}
 	tags, err := tagtemplate.Parse(o.Tags, httpGet)
 	if err != nil {
@@ -47,7 +47,7 @@ func NewReader(o Options, httpGet func(url string) []byte) (*Reader, error) {
 func (r *Reader) Tags(inspect any) (string, error) { return r.tags.Run(inspect) }
 
 // Admits reports whether Options.Constraint holds for c.
-func (r *Reader) Admits(c *Container) bool { return r.filter.Match(c.forConstraint()) }
+func (r *Reader) Admits(c *Container) bool { return r.filter == nil || r.filter.Match(c.forConstraint()) }
 
 func (c *Container) forConstraint() constraint.Container {
 	return constraint.Container{Name: c.Name, Image: c.Image, Labels: c.Labels}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/config"
 	"berth/internal/testkit/testutil"
 )
 
@@ -293,6 +294,18 @@ func TestBadPort(t *testing.T) {
 			t.Errorf("%s: bad is %v, want %v", name, bad, want)
 		}
 	}
+}
+
+func TestReader_WithNil(t *testing.T) {
+	var o Options
+	o.Tags, o.AllowTemplateHTTP = `{{httpGet "x" | printf "%s"}}`, true
+	testutil.NoError(t, config.Complete(&o))
+	r, err := NewReader(o, nil)
+	testutil.NoError(t, err)
+	if tags, err := r.Tags(nil); err == nil {
+		t.Errorf("without a way to fetch the URL, the tags are %q", tags)
+	}
+	testutil.Equal(t, r.Admits(nil), true)
 }
 
 func TestNewReader_RefusesBrokenExpressions(t *testing.T) {

@@ -23,13 +23,13 @@ type Template struct {
 	t    *template.Template
 }
 
-// Parse parses text, unless it is plain. httpGet fetches a URL for the template. If it is nil, every URL is empty.
+// NoHTTP is the httpGet for which every URL is empty.
+func NoHTTP(string) []byte { return nil }
+
+// Parse parses text, unless it is plain. httpGet fetches a URL for the template.
 func Parse(text string, httpGet func(url string) []byte) (*Template, error) {
 	if !strings.Contains(text, "{{") {
 		return &Template{text: text}, nil
-	}
-	if httpGet == nil {
-		httpGet = func(string) []byte { return nil }
 	}
 	t, err := template.New("tags").Funcs(templateFuncs(httpGet)).Parse(text)
 	if err != nil {
@@ -49,7 +49,7 @@ func (t *Template) Run(dot any) (string, error) {
 // RunUntrusted runs a container's own tags as a template. Loops, templates that call one another and httpGet are not
 // allowed, so that it ends soon.
 func RunUntrusted(text string, dot any) (string, error) {
-	t, err := Parse(text, nil)
+	t, err := Parse(text, NoHTTP)
 	if err != nil {
 		return "", err
 	}
