@@ -8,7 +8,7 @@ import (
 	"berth/registrator/labels"
 )
 
-// Container is a container as an inspect shows it. It is not changed after Clock.Convert.
+// Container is a container as an inspect shows it.
 type Container struct {
 	labels.Container
 	State       State
@@ -46,7 +46,7 @@ type State struct {
 	OOMKilled                         bool
 	StartError                        string // why the last start has failed
 	Started, Finished                 time.Time
-	Health                            string // "", none, starting, healthy, unhealthy
+	Health                            string // "", starting, healthy, unhealthy
 	HealthOutput                      string
 }
 

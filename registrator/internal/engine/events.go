@@ -94,7 +94,7 @@ func (e *Client) WithholdsEvents(since time.Time) bool {
 	return e.podman.Load() && e.clock.Stamp(time.Now()).Before(since)
 }
 
-// Brief returns the event without the attributes that no method reads, all labels of the container among them.
+// Brief returns the event with only its signal and exit code, so that keeping it does not keep the container's labels.
 func (ev Event) Brief() Event {
 	attrs := map[string]string{}
 	for _, k := range []string{"signal", "exitCode", "containerExitCode"} {

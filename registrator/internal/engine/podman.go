@@ -98,7 +98,7 @@ func (e *Client) addPod(ctx context.Context, c *Container) error {
 	return nil
 }
 
-// ListNotStopping returns the IDs of Podman's containers that run and have not been asked to stop.
+// ListNotStopping has the IDs of Podman's running containers, with true for those that have not been asked to stop.
 func (e *Client) ListNotStopping(ctx context.Context) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
