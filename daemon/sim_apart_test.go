@@ -23,6 +23,7 @@ func (c *cluster) followEachOther(hosts ...*host) {
 
 // Each side has a leader, so no replica is old and no write waits.
 func TestApart_NamesFollowBothSidesOfAFork(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.prepare(3, 1)
 		c.certify()

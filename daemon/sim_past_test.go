@@ -57,6 +57,7 @@ var certificates = map[string]bool{"with certificates": true, "without": false}
 
 // The catalog has what the host had before the outage, and nobody is left to correct it.
 func TestPast_ADeadHostsLastWordOutlastsTheLeadersReturn(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		server, a, b := c.startHolding(3, true)
 		late := c.clients[2]

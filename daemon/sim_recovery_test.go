@@ -79,6 +79,7 @@ func TestRecovery_ServerAtAnothersFormerAddress(t *testing.T) {
 
 // The two servers that were given up return with a quorum of the old configuration and a higher term.
 func TestRecovery_ServersReturnAfterPeersJSON(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		c.growToThree()
 		survivor := c.follower()

@@ -125,6 +125,7 @@ func TestReap_AVotersRemedyBringsItBackFromANewAddress(t *testing.T) {
 }
 
 func TestReap_AVoterCanStillBeReplaced(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		_, id := c.reapServer(false)
 		s, next := c.servers[0], c.newHost("s4", "dc1")
@@ -154,6 +155,7 @@ func TestVote_EveryHostNamesAServerThatLacksIt(t *testing.T) {
 }
 
 func TestVote_TheLeaderNamesAServerThatLacksIt(t *testing.T) {
+	testutil.Long(t)
 	simulate(t, func(c *cluster) {
 		reaped, _ := c.reapServer(false)
 		s := c.servers[0]

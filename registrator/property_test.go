@@ -31,6 +31,9 @@ func TestRandomHistories(t *testing.T) {
 		}
 	}
 	n := 200
+	if testing.Short() {
+		n = 30
+	}
 	if s := os.Getenv("BERTH_HISTORIES"); s != "" {
 		n, _ = strconv.Atoi(s)
 	}

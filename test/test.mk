@@ -71,7 +71,7 @@ fetch: ## the Debian packages that tests run, for a plain `go test`; each target
 # Most tests wait more than they compute. The longest packages start first, so that none is left to wait alone.
 # They hardly use a CPU, so one more runs beside them.
 LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip ./store ./internal/testkit/dockertest \
-	./dnsproxy ./registrator/registry ./store/fsm ./daemon ./test/sim
+	./dnsproxy ./registrator/registry ./store/fsm ./daemon ./test/sim ./cmd/berth/internal/hostinit
 HOST_DNS := ^TestHost_(Namespace|Owners|Containers)$$
 unit: ## the tests of all packages, except those of host-dns
 	@$(BERTH_FETCH) engine dnsmasq

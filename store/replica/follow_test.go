@@ -95,6 +95,7 @@ func TestReplica_OfAnotherHistoryIsReplaced(t *testing.T) {
 
 // Clients can copy rows of the largest size that the API accepts.
 func TestReplica_TakesLargeRows(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
 		c := testcluster.New(t, testcluster.Options{Servers: 1, Clients: 1})
