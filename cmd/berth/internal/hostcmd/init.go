@@ -204,8 +204,11 @@ func (c *initCommand) offerInstall(e *cli.Env) int {
 	cli.NewFlagSet("host install", install) // sets the defaults
 	install.o.Yes = true
 	if install.install(e, nil) != 0 {
-		return e.Errorf("This host is in the cluster, and only its resolver is left to set up. "+
-			"When the error above is resolved, run `%s`.", command)
+		when := "When the error above is resolved"
+		if e.Ctx.Err() != nil {
+			when = "For that"
+		}
+		return e.Errorf("This host is in the cluster, and only its resolver is left to set up. %s, run `%s`.", when, command)
 	}
 	finishDocker(e, true)
 	return 0

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -200,9 +201,12 @@ func TestInstall_CtrlC(t *testing.T) {
 	} {
 		b := hosttest.New(t)
 		ctx, cancel := context.WithCancelCause(t.Context())
-		b.Details = cancelAt{text, cancel}
+		b.Details = io.MultiWriter(b.Out, cancelAt{text, cancel})
 		testutil.Equal(t, fmt.Sprint(Install(ctx, b.Host, Options{Yes: true, Services: []string{"web"}})), want)
 		testutil.Equal(t, b.Read(hostdns.ResolvConfPath), hosttest.Corporate)
+		if said := b.Said(); strings.Contains(said, "FAIL") {
+			t.Errorf("after Ctrl-C at %q, a test counts as failed:\n%s", text, said)
+		}
 	}
 }
 

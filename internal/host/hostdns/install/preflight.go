@@ -109,6 +109,9 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 			} else {
 				probes = probe.SelfTestSettled(ctx, h, at, o.Target(), external)
 			}
+			if ctx.Err() != nil {
+				return nil, errInterrupted
+			}
 			for _, p := range probes {
 				h.ReportStep(p.Level(), "%s: %s", p.Name, p.Detail)
 			}

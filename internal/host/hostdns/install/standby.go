@@ -134,7 +134,7 @@ func (p *plan) lendOwnAddr(ctx context.Context) (giveBack func(), err error) {
 			_ = h.RunAll(context.WithoutCancel(ctx), removeOwnAddr) // what is left does no harm, and a boot removes it
 		}
 	}
-	if err := h.RunAll(ctx, addOwnAddr); err != nil {
+	if err := h.RunAll(context.WithoutCancel(ctx), addOwnAddr); err != nil { // it takes no time
 		giveBack()
 		return nil, fmt.Errorf("add the address %s: %w", hostdns.OwnAddr, err)
 	}

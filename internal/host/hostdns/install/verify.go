@@ -45,6 +45,9 @@ func verify(ctx context.Context, h *hostdns.Host, o Options, names []string) err
 			}
 			select {
 			case <-ctx.Done():
+				if errors.Is(ctx.Err(), context.Canceled) {
+					return ctx.Err()
+				}
 				h.ReportStep(hostdns.Bad, "getaddrinfo %s: %v", name, err)
 				return fmt.Errorf("%s does not resolve as it should: %w", name, err)
 			case <-tick.C:
