@@ -48,6 +48,13 @@ func TestInit_AfterTrouble(t *testing.T) {
 	h.Sh("cd /etc/berth; echo 'acl: {default_policy: allow}' >zzz.yaml; echo 'log_level: info' >zzzz.yaml")
 	says("berth init", "/etc/berth/zzz.yaml is read after")
 
+	// systemd goes on trying an agent that cannot start.
+	reset(`printf '[Service]\nExecStart=\nExecStart=/bin/false\n' >/run/systemd/system/berth.service.d/broken.conf
+		systemctl daemon-reload; systemctl start berth || true`)
+	says("berth init", "All changes were undone")
+	h.Sh("rm /run/systemd/system/berth.service.d/broken.conf; systemctl daemon-reload")
+	h.Await("systemctl is-active berth")
+
 	// The first run dies as soon as systemd has its job, and the second one begins between two agents.
 	reset("systemctl start berth")
 	h.Await("berth kv put colour blue")

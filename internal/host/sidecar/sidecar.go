@@ -28,7 +28,7 @@ const PathState = "/state"
 // State describes the agent.
 type State struct {
 	Ready    bool
-	Starting bool     // it runs, and is not ready yet
+	Starting bool     // it is not ready yet, or will be tried again
 	Failures int      // in a row
 	Environ  []string // is part of its configuration
 }

@@ -75,7 +75,7 @@ func (s *supervisor) isReady() bool { return s.agent != nil && signal.Closed(s.a
 
 func (s *supervisor) state() State {
 	ready := s.isReady()
-	return State{Ready: ready, Starting: s.agent != nil && !ready, Failures: s.failures, Environ: s.Environ}
+	return State{Ready: ready, Starting: s.retry != nil || s.agent != nil && !ready, Failures: s.failures, Environ: s.Environ}
 }
 
 func (s *supervisor) start() {

@@ -153,7 +153,7 @@ func TestSupervisor_OutlastsAnAgentThatCannotStart(t *testing.T) {
 	c := newContainer(t)
 	testutil.NoError(t, os.WriteFile(c.path("broken"), nil, 0o600))
 	c.start(0)
-	c.await(State{Failures: 3}, "")
+	c.await(State{Starting: true, Failures: 3}, "")
 	c.do("restart", http.StatusConflict)
 	testutil.NoError(t, os.Remove(c.path("broken")))
 	c.await(State{Ready: true}, "start")

@@ -342,7 +342,11 @@ func (t *transaction) restoreAgent(ctx context.Context) error {
 	if t.host.running {
 		verb = "restart"
 	}
-	return datamove.Around(ctx, t.host.service, verb, t.host.dataDir, t.move.Undo)
+	err := datamove.Around(ctx, t.host.service, verb, t.host.dataDir, t.move.Undo)
+	if err == nil && !t.host.running && t.host.starting {
+		_ = t.host.service.Do(ctx, "start") // it has failed before too
+	}
+	return err
 }
 
 // stageFiles gets the host's certificate, and adds its files and those of plan.stage to the change of the data directory.

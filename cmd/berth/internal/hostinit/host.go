@@ -98,9 +98,10 @@ type host struct {
 	owner       hostfs.Owner
 	credentials *hostcert.Credentials // nil: none
 
-	agent   localagent.Agent
-	running bool
-	status  enroll.Status
+	agent    localagent.Agent
+	running  bool
+	starting bool // unless running: the service goes on trying
+	status   enroll.Status
 }
 
 func (h *host) say(format string, args ...any) { _, _ = fmt.Fprintf(h.Out, format+"\n", args...) }
@@ -179,8 +180,8 @@ func (h *host) readState(ctx context.Context) (err error) {
 		}
 		// The service ends a restart whose command was killed. The agent is looked for second, since it may come up meanwhile.
 		late := time.Now().After(end)
-		changing := !late && h.service != nil && h.service.Changing(ctx) && !h.service.KeepsFailing(ctx)
-		if !changing && !h.hasAgent(ctx) {
+		h.starting = h.service != nil && h.service.Changing(ctx)
+		if (!h.starting || late || h.service.KeepsFailing(ctx)) && !h.hasAgent(ctx) {
 			break
 		}
 		if late {

@@ -26,7 +26,7 @@ type Service interface {
 	fmt.Stringer
 	Environ(context.Context) []string // the agent's variables, if they are known
 	Active(context.Context) bool
-	Changing(context.Context) bool // it is starting, restarting or stopping the agent
+	Changing(context.Context) bool // it is starting or stopping the agent, or will try again
 	KeepsFailing(context.Context) bool
 	Do(ctx context.Context, verb string) error // start, restart or stop
 	Log(context.Context) string                // follows an error
@@ -63,7 +63,10 @@ func (s Systemd) property(ctx context.Context, name string) string {
 
 func (s Systemd) Active(ctx context.Context) bool { return s.property(ctx, "ActiveState") == "active" }
 
-func (s Systemd) Changing(ctx context.Context) bool { return s.property(ctx, "Job") != "" }
+// Changing also holds in the pause after a failure, which is no job.
+func (s Systemd) Changing(ctx context.Context) bool {
+	return s.property(ctx, "ActiveState") == "activating" || s.property(ctx, "Job") != ""
+}
 
 func (s Systemd) KeepsFailing(ctx context.Context) bool {
 	restarts, _ := strconv.Atoi(s.property(ctx, "NRestarts")) // unknown: none

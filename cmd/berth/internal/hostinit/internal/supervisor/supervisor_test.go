@@ -40,7 +40,7 @@ func TestSystemd_State(t *testing.T) {
 			"systemctl show --value --property Job berth.service":         c.job,
 		}}
 		testutil.Equal(t, s.Active(t.Context()), c.active)
-		testutil.Equal(t, s.Changing(t.Context()), c.job != "")
+		testutil.Equal(t, s.Changing(t.Context()), c.job != "" || c.state == "activating")
 		testutil.Equal(t, s.KeepsFailing(t.Context()), c.failing)
 	}
 }
