@@ -142,9 +142,7 @@ func (j *joiner) planJoin(ctx context.Context, t jointoken.Token) (*plan, error)
 	}
 	works := again != nil && j.host.inForce(again) && j.host.status.HasLeader && !j.forkedFrom(c)
 	if works && again.cluster != "" {
-		if err != nil && !errors.Is(err, enroll.ErrRefused) && !enroll.Denied(err) {
-			j.host.say("Warning: the token's servers have not confirmed that this host is with them: %v", err)
-		}
+		j.noteUnconfirmed(err)
 		j.keepRole()
 		return again, nil
 	}
@@ -152,6 +150,7 @@ func (j *joiner) planJoin(ctx context.Context, t jointoken.Token) (*plan, error)
 	switch foreign := j.host.status.Cluster != t.Cluster && !replaced; {
 	case err != nil && again != nil && ctx.Err() == nil && !enroll.Denied(err):
 		j.enrollErr = err
+		j.noteUnconfirmed(err)
 		j.keepRole()
 		return again, nil
 	case err != nil && foreign && j.datacenter == "" && !j.host.lostCredentials() && ctx.Err() == nil:
@@ -175,6 +174,13 @@ func (j *joiner) planJoin(ctx context.Context, t jointoken.Token) (*plan, error)
 		p.file = j.host.withRole(j.host.file, j.server, 0)
 	}
 	return p, j.planSettings(ctx, p, t, c, routed)
+}
+
+// noteUnconfirmed is for a member that goes on without the servers' response. They may be on the other side of a fork.
+func (j *joiner) noteUnconfirmed(err error) {
+	if err != nil && !errors.Is(err, enroll.ErrRefused) && !enroll.Denied(err) {
+		j.host.say("Warning: the token's servers have not confirmed that this host is with them: %v", err)
+	}
 }
 
 // keepRole keeps a server from becoming a client because -server was left out.

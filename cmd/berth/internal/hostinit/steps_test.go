@@ -300,7 +300,7 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 // remedy returns what the user runs after r, or nil.
 func (b *bench) remedy(a *simHost, r *simRun) command {
 	switch {
-	case r.err != nil || r.dead:
+	case r.err != nil, r.dead, strings.Contains(r.out.String(), "servers have not confirmed"):
 		return b.command
 	case strings.Contains(r.out.String(), problems.ExportRemedy):
 		return initJoin(a.joinToken(), true)
