@@ -63,8 +63,9 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	plan, err := r.decide(ctx, o.File)
 	out := Recovered{Step: plan.Step, Admin: h.agent.Admin, mark: datadir.Recovering.In(h.dataDir).Path}
 	leads := errors.Is(err, recovery.ErrHasLeader) && h.agent.HasLeader(ctx)
-	if leads {
-		_ = hostfs.Remove(datadir.RecoveryBegun.In(h.dataDir).Path) // if a killed run has left it
+	if leads && h.cfg != nil { // a killed run may have left these
+		_ = hostfs.RemoveAll(filepath.Join(h.confDir, hostfs.StageDir))
+		_ = hostfs.Remove(datadir.RecoveryBegun.In(h.dataDir).Path)
 	}
 	switch {
 	case leads && exists(out.mark):

@@ -56,11 +56,7 @@ func (r *recoverer) hasNothing() bool {
 	return s.Peers+len(s.Members)+len(s.UserData)+len(s.Datacenters) == 0
 }
 
-// resumes reports whether a run was killed after the user's consent, without its configuration or its files in place.
-func (r *recoverer) resumes() bool {
-	inPlace := r.host.file != "" && exists(datadir.Recovering.In(r.host.dataDir).Path)
-	return exists(datadir.RecoveryBegun.In(r.host.dataDir).Path) && !inPlace
-}
+func (r *recoverer) has(mark *datadir.Spec) bool { return exists(mark.In(r.host.dataDir).Path) }
 
 func (r *recoverer) decideBackup(ctx context.Context, file string) (recovery.Plan, error) {
 	if err := r.needsPackage(); err != nil {
@@ -112,7 +108,7 @@ func (r *recoverer) inBackup() bool {
 
 // isForeign reports whether this host belongs to a cluster that has nothing to do with the backup.
 func (r *recoverer) isForeign() bool {
-	if r.backup == nil || r.host.credentials == nil && (r.host.status.Cluster == "" || r.isUnused() || r.resumes() && r.hasNothing()) {
+	if r.backup == nil || r.host.credentials == nil && (r.host.status.Cluster == "" || r.isUnused() || r.has(datadir.RecoveryBegun) && r.hasNothing()) {
 		return false
 	}
 	var roster *hostcert.Roster
@@ -159,7 +155,8 @@ func (r *recoverer) surveyWithBackup(ctx context.Context) (recovery.Survey, erro
 	for _, srv := range all.Servers {
 		b.Replaces = append(b.Replaces, srv.Cluster)
 	}
-	if r.resumes() && r.host.status.Peers == 0 { // a boot has started the lone server whose data is to give way
+	// A killed undo has taken back the configuration, but not all files. What the package's server leads with is no recovery.
+	if r.host.file == "" && r.has(datadir.RecoveryBegun) && r.has(datadir.Recovering) && r.host.status.Peers == 0 {
 		all.Servers = slices.DeleteFunc(all.Servers, func(s recovery.Server) bool { return s.Node == all.Node && s.Datacenter == all.Datacenter })
 	}
 	all.Primary = b.Primary
@@ -230,7 +227,11 @@ func (r *recoverer) planBackup(p *plan) error {
 			"the setting encrypt from another host. If that cluster has no key, start an empty server with its " +
 			"configuration, and run `berth snapshot restore FILE`")
 	}
-	p.file = r.host.withMember(p.file, key, b.ACLMode, true).With("datacenter", b.Datacenter).With("primary_datacenter", b.Primary)
+	p.file = r.host.withMember(p.file, key, b.ACLMode, true)
+	// A first server keeps its file as it is, so it is as before if a boot starts it with its own data.
+	if node := r.host.cfg.Node; p.file != r.host.file || node.Datacenter != b.Datacenter || node.PrimaryDatacenter != b.Primary {
+		p.file = p.file.With("datacenter", b.Datacenter).With("primary_datacenter", b.Primary)
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package hostinit
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,8 +11,10 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/supervisor"
+	"berth/internal/datadir"
 	"berth/internal/host/runner"
 	"berth/internal/join/enroll"
+	"berth/internal/join/recovery"
 	"berth/internal/testkit/testutil"
 	"berth/store/gossip"
 )
@@ -55,6 +58,18 @@ func TestInit_WithoutAUnit(t *testing.T) {
 	})
 }
 
+// TestJoin_WarnsWithoutTheServersWord has a stopped member, which cannot know whether it is on the token's side of a fork.
+func TestJoin_WarnsWithoutTheServersWord(t *testing.T) {
+	t.Parallel()
+	newSite(t).simulate(t, func(a, b *simHost) {
+		pair(b, a, false)
+		a.stop()
+		r := a.run(initJoin(b.joinToken(), false), map[step]fault{{kind: request, name: "request to the cluster", after: start}: failure})
+		testutil.NoError(a.t, r.err)
+		testutil.Equal(a.t, strings.Contains(r.out.String(), "servers have not confirmed"), true)
+	})
+}
+
 // TestRecover_RightAfterTheInstallation has a backup that does not show which servers are its own, since it has no roster.
 func TestRecover_RightAfterTheInstallation(t *testing.T) {
 	t.Parallel()
@@ -71,6 +86,18 @@ func TestRecover_RightAfterTheInstallation(t *testing.T) {
 			return recoverFrom(backup)(ctx, o)
 		})
 		testutil.Equal(a.t, a.keys(), []string{"old"})
+	})
+}
+
+func TestRecover_RefusesAfterAnAbandonedOne(t *testing.T) {
+	t.Parallel()
+	newSite(t).simulate(t, func(a, _ *simHost) {
+		a.install().up().must(initFirst)
+		backup := a.saveBackup()
+		a.write("data/"+datadir.RecoveryBegun.Name, "")
+		a.put("later")
+		testutil.Equal(a.t, errors.Is(a.run(recoverFrom(backup), nil).err, recovery.ErrHasLeader), true)
+		testutil.Equal(a.t, a.keys(), []string{"later"})
 	})
 }
 

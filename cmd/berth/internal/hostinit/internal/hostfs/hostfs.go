@@ -106,10 +106,13 @@ func (o Owner) replace(root Root, name string, content []byte, uid int, mode fs.
 	return disk.SyncDir(filepath.Join(root.Name(), path.Dir(name)))
 }
 
+// StageDir is the one name of Stage's directory, so that the next run finds the keys of a killed one.
+const StageDir = ".init-stage"
+
 // Stage returns the files that fill writes into a temporary directory below parent. It is for code that takes a path,
 // because root follows none that the agent's user controls.
 func Stage(parent string, fill func(dir string) error) (map[string][]byte, error) {
-	dir := filepath.Join(parent, ".init-stage") // one name, so that the keys of a killed run do not stay
+	dir := filepath.Join(parent, StageDir)
 	if err := step("mkdir", dir, func() error { return cmp.Or(os.RemoveAll(dir), os.Mkdir(dir, 0o700)) }); err != nil {
 		return nil, err
 	}
