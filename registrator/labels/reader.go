@@ -47,7 +47,9 @@ func NewReader(o Options, httpGet func(url string) []byte) (*Reader, error) {
 func (r *Reader) Tags(inspect any) (string, error) { return r.tags.Run(inspect) }
 
 // Admits reports whether Options.Constraint holds for c.
-func (r *Reader) Admits(c *Container) bool { return r.filter == nil || r.filter.Match(c.forConstraint()) }
+func (r *Reader) Admits(c *Container) bool {
+	return r.filter == nil || r.filter.Match(c.forConstraint())
+}
 
 func (c *Container) forConstraint() constraint.Container {
 	return constraint.Container{Name: c.Name, Image: c.Image, Labels: c.Labels}
