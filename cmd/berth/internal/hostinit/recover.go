@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
@@ -70,7 +69,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	switch {
 	case leads && exists(out.mark):
 		h.say("The recovery that was interrupted here has succeeded.")
-		r.noteKept(recovery.KeptPrefix + "*")
+		r.noteKept()
 	case leads:
 		r.export() // a run that was killed before its first move has left the mark of an export too
 		return out, err
@@ -256,7 +255,7 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 		}
 		if err == nil && !s.Starting && done && s.HasLeader && s.Registered && (s.RootCLI || !r.host.status.RootCLI) {
 			if step == recovery.Continue {
-				r.noteKept(recovery.KeptPrefix + "*")
+				r.noteKept()
 			}
 			return nil
 		}
@@ -269,11 +268,11 @@ func (r *recoverer) takeStep(ctx context.Context, step recovery.Step) error {
 	}
 }
 
-// noteKept names the newest directory of former files that matches a pattern, if there is one.
-func (r *recoverer) noteKept(pattern string) {
-	if dirs, _ := fs.Glob(os.DirFS(r.host.dataDir), pattern); len(dirs) > 0 { // the pattern is valid
-		r.host.say("This host's former files are in %s. They contain secrets: delete them once all is well.",
-			filepath.Join(r.host.dataDir, slices.Max(dirs)))
+// noteKept names every directory of former files, since a killed run may have moved the log into an earlier one.
+func (r *recoverer) noteKept() {
+	dirs, _ := fs.Glob(os.DirFS(r.host.dataDir), recovery.KeptPrefix+"*") // the pattern is valid
+	for _, dir := range dirs {
+		r.host.say("This host's former files are in %s. They contain secrets: delete them once all is well.", filepath.Join(r.host.dataDir, dir))
 	}
 }
 

@@ -252,7 +252,7 @@ func (r *recoverer) becomeServer(ctx context.Context, p *plan, start *recovery.B
 	if err := t.run(ctx); err != nil {
 		return t.rollBack(ctx, err)
 	}
-	r.noteKept(p.data.Aside())
+	r.noteKept()
 	r.host.status.Peers = 0
 	r.host.noteBackups(p)
 	if r.host.service == nil {

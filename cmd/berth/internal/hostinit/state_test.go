@@ -110,8 +110,8 @@ func TestRecover_NamesTheAgentsCopy(t *testing.T) {
 		out := a.must(recoverFrom("")).out.String()
 		dirs := a.asides()
 		testutil.Equal(a.t, len(dirs), 2)
-		if !strings.Contains(out, dirs[1]) || strings.Contains(out, dirs[0]) {
-			a.t.Errorf("want only %s in\n%s", dirs[1], out)
+		if _, after, _ := strings.Cut(out, dirs[0]); !strings.Contains(after, dirs[1]) {
+			a.t.Errorf("want %v, the newest last, in\n%s", dirs, out)
 		}
 	})
 }

@@ -280,6 +280,10 @@ func (b *bench) try(t *testing.T, faults map[step]fault) {
 			if strings.Contains(again.out.String(), "another cluster") {
 				t.Error("the second run speaks of another cluster")
 			}
+			// The output of the first run may have gone with its terminal.
+			if last := again.out.String(); strings.Contains(last, "former files are in") {
+				testutil.Equal(t, a.kept(original, last), a.kept(original, told))
+			}
 		} else if faults[r.struck] == failure && strings.HasPrefix(r.struck.name, "remove ") { // the file stays, and does no harm
 			testutil.NoError(t, os.RemoveAll(filepath.Join(a.root, r.struckPath)))
 		}
