@@ -1,4 +1,4 @@
-# Two images, described in docs/install.md and docs/migration-consul.md:
+# Two images, described in docs/install.md and docs/reference/dropin.md:
 #
 #   docker build -t berth .                          the static binary on an empty image, not root
 #   docker build -t berth-dropin --target dropin .   in place of Consul's or registrator's image

@@ -16,7 +16,7 @@
 x-logging: &logging {driver: json-file, options: {max-size: 10m, max-file: "3"}}
 
 x-settings: &settings ./compose/two-datacenters:/demo:ro,z
-# The file, for Docker Desktop. With live-restore, restart the demo after dockerd (docs/install.md#dockers-socket).
+# The file, for Docker Desktop. With live-restore, restart the demo after dockerd (docs/reference/container.md#dockers-socket).
 x-socket: &socket /var/run/docker.sock:/var/run/docker.sock
 
 x-quiet: &quiet

@@ -64,7 +64,7 @@ func TestBackup_DoesNotReplaceALivingHost(t *testing.T) {
 	})
 }
 
-// TestFigures_Backups prints rows of docs/speed.md.
+// TestFigures_Backups prints rows of docs/reference/speed.md.
 func TestFigures_Backups(t *testing.T) {
 	if os.Getenv("BERTH_FIGURES") == "" {
 		t.Skip("set BERTH_FIGURES=1")

@@ -264,7 +264,7 @@ func TestLossAndPauses_EmptyNoNameAndPromoteNoBackup(t *testing.T) {
 	})
 }
 
-// TestFigures_Liveness prints the tables of docs/speed.md.
+// TestFigures_Liveness prints the tables of docs/reference/speed.md.
 func TestFigures_Liveness(t *testing.T) {
 	if os.Getenv("BERTH_FIGURES") == "" {
 		t.Skip("set BERTH_FIGURES=1")

@@ -306,7 +306,7 @@ func TestOutage_AHostSpeaksOnlyForItsOwnNode(t *testing.T) {
 	})
 }
 
-// TestFigures_Outage has as many hosts as docs/redeploy.md#without-a-leader promises.
+// TestFigures_Outage has as many hosts as docs/reference/failures.md#without-a-leader promises.
 func TestFigures_Outage(t *testing.T) {
 	if os.Getenv("BERTH_FIGURES") == "" {
 		t.Skip("set BERTH_FIGURES=1")

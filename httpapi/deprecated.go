@@ -71,7 +71,7 @@ type (
 
 // Route is an endpoint of the API.
 //
-// Deprecated: docs/http-api.md lists the endpoints.
+// Deprecated: docs/reference/http-api.md lists the endpoints.
 type Route struct {
 	Path    string // with a trailing slash: everything below it
 	Methods string // separated by commas
@@ -79,7 +79,7 @@ type Route struct {
 
 // Routes lists all endpoints.
 //
-// Deprecated: docs/http-api.md lists the endpoints.
+// Deprecated: docs/reference/http-api.md lists the endpoints.
 func Routes() []Route {
 	var routes []Route
 	for _, e := range endpoints() {
@@ -88,7 +88,7 @@ func Routes() []Route {
 	return routes
 }
 
-// Reference returns the text of docs/http-api.md.
+// Reference returns the text of docs/reference/http-api.md.
 //
 // Deprecated: read that file.
 func Reference() string { return referencePage() }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// referencePage returns docs/http-api.md.
+// referencePage returns docs/reference/http-api.md.
 func referencePage() string {
 	var routes, blocked, missing pathRows
 	for _, r := range endpoints() {
@@ -78,23 +78,17 @@ func sameData(path string) (others []string) {
 const referenceHead = `# HTTP API
 
 Point a Consul client at port 8500: berth serves the HTTP API of Consul 1.21, which Consul's documentation describes.
-See also the [differences](../httpapi/DESIGN.md#differences-from-consul), the [limits](limits.md) and the
-[tested clients](migration-consul.md#does-it-fit).
+See also the [differences](../../httpapi/DESIGN.md#differences-from-consul), the [limits](limits.md) and the
+[tested clients](platforms.md).
 
 ## Reads at a client agent
 
-Send API requests to the agent on your own host. It serves reads of nodes, services and checks from its replica once the
-leader has confirmed that this is current, so results, indexes and permissions are the leader's.
+Send API requests to the agent on your own host. It serves reads of nodes, services and checks from its catalog replica
+once the leader has confirmed that this is current, so results, indexes and permissions are the leader's.
 Blocking queries wait there too, and cost the servers one small request per host, token and change or timeout.
 They see a change at the same time as the host's DNS.
 
-The agent forwards such a read instead:
-
-- with ` + "`near=`" + ` or another ` + "`dc=`" + `, and for ` + "`/v1/catalog/instances`" + `;
-- while its replica is behind, and from a restore until the next change of the catalog;
-- during an ACL dry run, or with ` + "`limits.rpc_rate`" + ` or ` + "`limits.request_limits.read_rate`" + `, which count each read;
-- if its version differs from the leader's, or one of ` + "`default_query_time`" + `, ` + "`max_query_time`" + `, ` + "`discovery_max_stale`" + `,
-  ` + "`http_config.use_cache`" + `, ` + "`disable_http_unprintable_char_filter`" + `, ` + "`primary_datacenter`" + ` and ` + "`-dev`" + `.
+In [some cases](../../httpapi/DESIGN.md#reads-at-a-client-agent), as while it is behind, the agent forwards the read instead.
 
 ## Blocking queries
 
@@ -105,7 +99,7 @@ A query ends when its result changes. As in Consul, it may also end with the sam
   up to 6 s to notice a silent server, and without a leader up to ` + "`performance.rpc_hold_timeout`" + `.
 - ` + "`?consistent`" + ` and ` + "`max_stale`" + ` hold at the time of the response. An agent that is cut off meanwhile returns 500,
   about 20 s after the wait at worst.
-- A client agent reports ` + "`X-Consul-KnownLeader: false`" + ` once its replica is more than 2 s old.
+- A client agent reports ` + "`X-Consul-KnownLeader: false`" + ` once its catalog replica is more than 2 s old.
 - A change of a token, role or policy ends only the queries of the tokens that it affects, and reads below ` + "`/v1/acl/`" + `.
 
 Unlike Consul's, these queries stay blocked while their result is the same: ` + "`/v1/operator/usage`" + `, an empty key prefix, and
@@ -119,16 +113,16 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   by its name or ID.
 - ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
-- ` + "`/v1/agent/reach/web`" + ` returns the [advice](troubleshooting.md#a-request-does-not-arrive) on calling a
+- ` + "`/v1/agent/reach/web`" + ` returns the [advice](../troubleshooting.md#a-request-does-not-arrive) on calling a
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
-  none. The agent reads its own replica and connects to no instance. Without a readable instance, the object has at most
+  none. The agent reads its own catalog replica and connects to no instance. Without a readable instance, the object has at most
   the DNS options ` + "`OnlyPassing`" + ` and ` + "`LastKnown`" + `. With ` + "`?hides`" + `, a note names a machine that the short name hides.
-  ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](operations.md#the-web-ui).
-  ` + "`URLs`" + ` has [the service's URLs](calling.md#the-urls-of-a-service), the best first.
+  ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](web-ui.md).
+  ` + "`URLs`" + ` has [the service's URLs](addresses.md#the-urls-of-a-service), the best first.
 - ` + "`/v1/agent/urls`" + ` maps each service of the agent's datacenter to its best URL, if it has one.
-  With ` + "`?links`" + `, each service has an object instead. Its ` + "`URL`" + ` is the best one [without a caveat](operations.md#the-web-ui), and
+  With ` + "`?links`" + `, each service has an object instead. Its ` + "`URL`" + ` is the best one [without a caveat](web-ui.md), and
   ` + "`ByAddress`" + ` is one for devices that do not use berth's DNS.
-- ` + "`/v1/catalog/instances`" + ` lists all instances by node, with their [verdicts](redeploy.md#verdicts). ` + "`only-passing=`" + ` overrides
+- ` + "`/v1/catalog/instances`" + ` lists all instances by node, with their [verdicts](failures.md#verdicts). ` + "`only-passing=`" + ` overrides
   that option of the responding agent. A blocking query may return only the changed nodes, without ` + "`Verdict`" + ` and ` + "`Reason`" + `.
   Read the whole list again when ` + "`Rules`" + ` changes.
 - The ` + "`Definition`" + ` of an alias check has its ` + "`AliasNode`" + ` and ` + "`AliasService`" + `.
@@ -136,7 +130,7 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the
-  hosts [tell each other their instances](redeploy.md#without-a-leader). It then does not block, and its index is 1. Any other
+  hosts [tell each other their instances](../names.md#without-a-leader). It then does not block, and its index is 1. Any other
   request with ` + "`?live`" + ` fails at once if it needs a server and all have failed.
 - With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `
   include services that the token may write. For a node that it may not read, they show only the name.
@@ -147,7 +141,7 @@ services and nodes.
 
 ### Problems
 
-` + "`GET /v1/health/problems`" + ` returns the [problems](troubleshooting.md#problems), worst first, filtered by node:read and
+` + "`GET /v1/health/problems`" + ` returns the [problems](problems.md), worst first, filtered by node:read and
 service:read.
 
 | field | meaning |
@@ -161,18 +155,18 @@ service:read.
 
 In blocking queries the index is a hash: compare it only for equality. Up to 1,000 hosts, a change shows within a second
 if it concerns a container, a check, the connection to Docker or a reload. What a host has to look for, such as a full
-disk, its resolver's settings or a stale replica, takes up to 10 s.
+disk, its resolver's settings or a stale catalog replica, takes up to 10 s.
 
-` + "`DELETE /v1/health/problem/<ID>`" + ` [dismisses](troubleshooting.md#dismiss-a-warning) a problem. A warning that only a command
+` + "`DELETE /v1/health/problem/<ID>`" + ` [dismisses](problems.md#dismiss-a-warning) a problem. A warning that only a command
 on its host finds also needs ` + "`?host=NODE`" + `. ` + "`GET /v1/health/dismissed`" + ` lists the dismissed warnings, with the time of the
 dismissal in ` + "`Since`" + `, and ` + "`DELETE /v1/health/dismissed/<ID>`" + ` brings one back. All these routes take ` + "`dc`" + `.
 
-` + "`PUT /v1/agent/notify/test`" + ` sends a [test notification](operations.md#notifications), and returns ` + "`Delivered`" + ` and the
+` + "`PUT /v1/agent/notify/test`" + ` sends a [test notification](../operations.md#notifications), and returns ` + "`Delivered`" + ` and the
 receiver's ` + "`Response`" + `. An agent without a receiver responds with 400.
 
 ### Lookups
 
-` + "`GET /v1/catalog/lookups`" + ` returns [who calls which service](calling.md#who-calls-a-service), with an object for each
+` + "`GET /v1/catalog/lookups`" + ` returns [who calls which service](../calling.md#who-calls-a-service), with an object for each
 host. It waits 2 s for them, or ` + "`timeout=`" + ` (at most ` + "`5s`" + `). It needs a server. ` + "`GET /v1/agent/lookups`" + ` returns one host's
 object, and needs none. Both take ` + "`service=`" + `.
 
@@ -198,7 +192,7 @@ path, a blocking query waits for both.
 - **dc=** selects a datacenter. **node=** selects that node's agent: 404 if there is none, 503 if it does not respond.
 - On Consul's endpoints, a temporary failure is 500, which Consul's clients retry: there is no leader, or an agent is
   starting or stopping. A request over a [limit](limits.md) of rate or connections gets 429.
-- Permissions apply with [ACLs](security.md#access-control): on the **named** object, or on the **local** node of the serving
+- Permissions apply with [ACLs](../security.md#access-control): on the **named** object, or on the **local** node of the serving
   agent. A **filtered** list omits what the token may not read. Without ACLs, ` + "`/v1/acl/`" + ` endpoints return 401, except the status.
 
 | endpoints | methods | served by | permission |
@@ -209,7 +203,7 @@ const referenceSameData = `
 ## Several ways to the same data
 
 ` + "`http_config.block_endpoints`" + ` takes endpoints, their prefixes, ` + "`/ui/`" + `, ` + "`/debug/pprof/`" + `, and an endpoint with a
-[name prefix](security.md#blocking-a-prefix). Blocking an endpoint before the colon also blocks those after it:
+[name prefix](api-access.md#blocking-a-prefix). Blocking an endpoint before the colon also blocks those after it:
 
 `
 

@@ -11,10 +11,10 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-var update = flag.Bool("update", false, "write docs/http-api.md")
+var update = flag.Bool("update", false, "write docs/reference/http-api.md")
 
 func TestReference_IsCurrent(t *testing.T) {
-	const file = "../docs/http-api.md"
+	const file = "../docs/reference/http-api.md"
 	want := httpapi.Reference()
 	if *update {
 		testutil.NoError(t, os.WriteFile(file, []byte(want), 0o644))

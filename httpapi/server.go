@@ -88,13 +88,13 @@ type Config struct {
 	Live diagapi.Live
 
 	Dev               bool              // indent all JSON
-	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"path prefixes that return 403, as do endpoints with the same data (docs/http-api.md)"`
+	BlockEndpoints    []string          `key:"http_config.block_endpoints" doc:"path prefixes that return 403, as do endpoints with the same data (docs/reference/http-api.md)"`
 	AllowWriteFrom    []netip.Prefix    `key:"http_config.allow_write_http_from" doc:"networks that may write; empty is all"`
 	AllowedHosts      []string          `key:"http_config.allowed_hosts" doc:"Host headers, such as *.example, to accept besides addresses, single labels, this host's names and berth's zones; checked for browsers, and on loopback for all clients"`
 	AllowedOrigins    []string          `key:"http_config.allowed_origins" doc:"browser origins that may use the API: scheme://host[:port], without a default port"`
 	ResponseHeaders   map[string]string `key:"http_config.response_headers" doc:"headers added to every response"`
-	NoCache           bool              `key:"!http_config.use_cache" doc:"serve ?cached from the replica"`
-	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"return other datacenters' WAN addresses in DNS and the API (docs/cluster.md#sites-behind-nat)"`
+	NoCache           bool              `key:"!http_config.use_cache" doc:"serve ?cached from the catalog replica"`
+	TranslateWANAddrs bool              `key:"translate_wan_addrs" doc:"return other datacenters' WAN addresses in DNS and the API (docs/reference/datacenters.md#sites-behind-nat)"`
 	KeyListPolicy     bool              `key:"acl.enable_key_list_policy" doc:"listing keys needs the list permission"`
 	AllowUnprintable  bool              `key:"disable_http_unprintable_char_filter" doc:"accept unprintable characters in URL paths"`
 
@@ -121,7 +121,7 @@ type Config struct {
 
 	DefaultQueryTime  time.Duration `key:"default_query_time" flag:"default-query-time" default:"5m" valid:">0" doc:"default wait of blocking queries"`
 	MaxQueryTime      time.Duration `key:"max_query_time" flag:"max-query-time" default:"10m" valid:">0" doc:"maximum wait of blocking queries"`
-	DiscoveryMaxStale time.Duration `key:"discovery_max_stale" initial:"0s" doc:"if positive, replicas this stale may serve default reads"`
+	DiscoveryMaxStale time.Duration `key:"discovery_max_stale" initial:"0s" doc:"if positive, catalog replicas this stale may serve default reads"`
 	SessionTTLMin     time.Duration `default:"10s"`
 
 	Limits Limits `key:"limits"`

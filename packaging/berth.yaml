@@ -1,4 +1,4 @@
-# The configuration of berth. `berth validate /etc/berth` checks it. docs/config.md and berth(1) list all options.
+# The configuration of berth. `berth validate /etc/berth` checks it. docs/reference/config.md and berth(1) list all options.
 # After a change run `systemctl reload berth`.
 #
 # As installed, this host is a single server without encryption or ACLs. For a secured cluster, run as root

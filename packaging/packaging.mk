@@ -1,4 +1,4 @@
-# Installation, packages and images: docs/install.md. The scripts read these variables, which make
+# Installation, packages and images: docs/reference/packages.md. The scripts read these variables, which make
 # passes on from its command line: PREFIX, DESTDIR, SERVICE, ARCH, HOMEPAGE, DIST, GZIP_LEVEL.
 
 ##@ Install and package (docs/install.md)

@@ -105,7 +105,7 @@ install | upgrade)
 		exit 0
 	fi
 	[ -z "$(find /var/lib/berth/sidecar.sock -prune -type s -user root 2>/dev/null)" ] ||
-		fail "this host runs berth in a container. To replace that, see \"Move to the package\" in docs/install.md"
+		fail "this host runs berth in a container. To replace that, see \"Move to the package\" in docs/reference/container.md"
 	check_systemd
 	configure
 	# berth.service wants this unit, which may lie outside systemd's directories. The administrator may have masked it.

@@ -4,7 +4,7 @@ import "berth/registrator/labels"
 
 // Values of the options Profile, Deregister, AddressMode and AddressFamily.
 //
-// Deprecated: use the strings, which docs/config.md lists.
+// Deprecated: use the strings, which docs/reference/config.md lists.
 const (
 	ProfileNative      = "native"
 	ProfileRegistrator = labels.ProfileRegistrator

@@ -125,7 +125,7 @@ type JoinConfig struct {
 
 // RaftConfig tunes raft.
 type RaftConfig struct {
-	Multiplier        int           `key:"performance.raft_multiplier" default:"1" valid:"1..10" doc:"scales raft's timeouts, 1 to 10; with 1 an election takes about 2 s"`
+	Multiplier        int           `key:"performance.raft_multiplier" default:"1" valid:"1..10" doc:"scales raft's timeouts, 1 to 10; docs/reference/speed.md#recovery has the time of an election with 1"`
 	SnapshotThreshold uint64        `key:"raft_snapshot_threshold" default:"16384" valid:"1.." reload:"yes" unset:"16384, or fewer large ones" doc:"log entries between snapshots"`
 	SnapshotInterval  time.Duration `key:"raft_snapshot_interval" default:"30s" valid:">0" reload:"yes" unset:"30s, and after each full log file" doc:"interval between checks for a due snapshot"`
 	TrailingLogs      uint64        `key:"raft_trailing_logs" default:"10240" valid:"0.." reload:"yes" unset:"10240, or fewer large ones" doc:"log entries kept after a snapshot"`

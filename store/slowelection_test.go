@@ -9,7 +9,7 @@ import (
 	"berth/internal/testkit/testcluster"
 )
 
-// TestFigures_Elections prints figures of docs/speed.md.
+// TestFigures_Elections prints figures of docs/reference/speed.md.
 // Each round ends the leader, and measures the time until the other two agree on the next.
 func TestFigures_Elections(t *testing.T) {
 	if os.Getenv("BERTH_FIGURES") == "" {

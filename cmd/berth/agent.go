@@ -15,7 +15,7 @@ var agentSpecs = []cli.Spec{{
 	Name: "agent", Synopsis: "Run the agent",
 	Help: "Registers this host's containers, checks their health, answers DNS and the HTTP API,\n" +
 		"and is a member of the cluster. Most options are also keys of the configuration files and\n" +
-		"environment variables; docs/config.md lists them.",
+		"environment variables; docs/reference/config.md lists them.",
 	New: func() cli.Action { return new(agentCommand) },
 
 	UsageStatus: cli.ExitWrongUsage,

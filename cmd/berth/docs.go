@@ -76,9 +76,9 @@ func manual() string {
 			}
 		})
 	}
-	b.WriteString(".SH ENVIRONMENT\nConfiguration keys have variables BERTH_<KEY>, with the exceptions in docs/config.md; the commands read variables such as BERTH_HTTP_ADDR, then the variables of Consul, such as CONSUL_HTTP_ADDR.\n")
+	b.WriteString(".SH ENVIRONMENT\nConfiguration keys have variables BERTH_<KEY>, with the exceptions in docs/reference/config.md; the commands read variables such as BERTH_HTTP_ADDR, then the variables of Consul, such as CONSUL_HTTP_ADDR.\n")
 	b.WriteString(".SH SEE ALSO\nThe manual starts at /usr/share/doc/berth/README.md, or below /usr/local after " +
-		"an installation without a package.\nPaths such as docs/config.md are relative to its directory.\n")
+		"an installation without a package.\nPaths such as docs/reference/config.md are relative to its directory.\n")
 	return b.String()
 }
 

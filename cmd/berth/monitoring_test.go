@@ -141,7 +141,7 @@ func alerts(t *testing.T) (out []query) {
 		}
 	}
 	testutil.NoError(t, yaml.Unmarshal(text, &f))
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/reference/monitoring.md")
 	testutil.NoError(t, err)
 	for _, r := range f.Groups[0].Rules {
 		if r.Alert == "" {
@@ -152,7 +152,7 @@ func alerts(t *testing.T) (out []query) {
 			t.Errorf("%s does not say what happened and what to do", r.Alert)
 		}
 		if !strings.Contains(string(page), "`"+r.Alert+"`") {
-			t.Errorf("docs/operations.md does not name %s", r.Alert)
+			t.Errorf("docs/reference/monitoring.md does not name %s", r.Alert)
 		}
 		out = append(out, query{r.Alert, r.Expr, []string{r.Annotations.Summary, r.Annotations.Description}})
 	}

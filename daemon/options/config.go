@@ -68,7 +68,7 @@ type Node struct {
 
 // Ports are the port numbers; -1 turns a listener off. DNS is 0 when it is not set.
 type Ports struct {
-	DNS     int `key:"dns" flag:"dns-port" unset:"8600, and without -dev also 53 on local addresses (docs/host-dns.md#port-53)" doc:"DNS port on client_addr; 0 or -1 is off"`
+	DNS     int `key:"dns" flag:"dns-port" unset:"8600, and without -dev also 53 on local addresses (docs/reference/host-dns.md#port-53)" doc:"DNS port on client_addr; 0 or -1 is off"`
 	HTTP    int `key:"http" flag:"http-port" initial:"8500" doc:"HTTP port; 0 or -1 is off"`
 	HTTPS   int `key:"https" flag:"https-port" initial:"-1" doc:"HTTPS port; 0 or -1 is off"`
 	SerfLAN int `key:"serf_lan" flag:"serf-lan-port" initial:"8301" doc:"LAN gossip port, TCP and UDP"`

@@ -55,19 +55,19 @@ var aliases = []config.Alias{
 type unused struct {
 	_ bool          `key:"disable_host_node_id" flag:"disable-host-node-id" initial:"true" inert:"node IDs never come from the hardware"`
 	_ time.Duration `key:"server_rejoin_age_max" initial:"168h" inert:"a server may return after any time"`
-	_ bool          `key:"dns_config.allow_stale" initial:"true" inert:"every agent answers from its own replica"`
+	_ bool          `key:"dns_config.allow_stale" initial:"true" inert:"every agent answers from its own catalog replica"`
 	_ bool          `key:"dns_config.disable_compression" inert:"names are always compressed"`
 	_ int           `key:"dns_config.soa.refresh" initial:"3600" inert:"there are no secondaries"`
 	_ int           `key:"dns_config.soa.retry" initial:"600" inert:"there are no secondaries"`
 	_ int           `key:"dns_config.soa.expire" initial:"86400" inert:"there are no secondaries"`
-	_ bool          `key:"dns_config.use_cache" doc:"the replica needs no cache"`
-	_ time.Duration `key:"dns_config.cache_max_age" doc:"the replica needs no cache"`
+	_ bool          `key:"dns_config.use_cache" doc:"the catalog replica needs no cache"`
+	_ time.Duration `key:"dns_config.cache_max_age" doc:"the catalog replica needs no cache"`
 	_ bool          `key:"disable_update_check" doc:"berth never calls home"`
 	_ bool          `key:"disable_anonymous_signature" doc:"berth never calls home"`
-	_ bool          `key:"use_streaming_backend" initial:"true" doc:"replicas always follow a stream"`
+	_ bool          `key:"use_streaming_backend" initial:"true" doc:"catalog replicas always follow a stream"`
 	_ bool          `key:"rpc.enable_streaming" initial:"true" doc:"servers always stream"`
-	_ float64       `key:"cache.entry_fetch_rate" doc:"the replica needs no fetches"`
-	_ int           `key:"cache.entry_fetch_max_burst" doc:"the replica needs no fetches"`
+	_ float64       `key:"cache.entry_fetch_rate" doc:"the catalog replica needs no fetches"`
+	_ int           `key:"cache.entry_fetch_max_burst" doc:"the catalog replica needs no fetches"`
 }
 
 // noIssuer has the remedy for clients that a server with verify_incoming would refuse.
@@ -84,7 +84,7 @@ var ignored = []config.Ignored{
 	{Pattern: "xds", Why: "there is no service mesh"},
 	{Pattern: "performance.enable_xds_load_balancing", Why: "there is no service mesh"},
 	{Pattern: "snapshot_agent", Why: "that is for enterprise"},
-	{Pattern: "consul.*", Why: "users cannot set it"},
+	{Pattern: "consul.*", Why: "berth reads only its own options in that section"},
 	{Pattern: "cloud", Why: "berth never calls home"},
 	{Pattern: "segments", Why: "there are no network segments"},
 	{Pattern: "segment", Why: "there are no network segments"},

@@ -16,7 +16,7 @@ import (
 
 // dnsmasqFiles names dnsmasq's configuration.
 type dnsmasqFiles struct {
-	Paths []string `key:"dnsmasq_conf" flag:"dnsmasq-conf" reload:"yes" doc:"dnsmasq configuration file or directory, repeatable; see docs/migration-dnsmasq.md"`
+	Paths []string `key:"dnsmasq_conf" flag:"dnsmasq-conf" reload:"yes" doc:"dnsmasq configuration file or directory, repeatable; see docs/reference/migration-dnsmasq.md"`
 }
 
 // DnsmasqFlag defines the agent's -dnsmasq-conf on fs.

@@ -18,7 +18,7 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-var update = flag.Bool("update", false, "write docs/config.md and the golden file")
+var update = flag.Bool("update", false, "write docs/reference/config.md and the golden file")
 
 // golden is a case of testdata/config.txt: a name behind ###, a command line behind $, variables behind %, and the rest is
 // a configuration file.

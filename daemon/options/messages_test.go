@@ -22,7 +22,7 @@ var optionLike = regexp.MustCompile(`[ "'(]((?:acl|addresses|autopilot|\w+_confi
 // notOptions are words of messages that belong to watches, ACL rules, metadata or other programs.
 var notOptions = strings.Fields(`handler_type http_handler_config http_handler_config.timeout
 	http_handler_config.path berth_save_upstreams berth_has_resolv_conf berth_divert search_domains_append cap_net_bind_service words_so_far
-	so_far non_voter service_prefix limits.md docker_gwbridge dns_search dns_backup dns_prefer dns_limit
+	so_far non_voter service_prefix addresses.md limits.md docker_gwbridge dns_search dns_backup dns_prefer dns_limit
 	network_mode accepted_payload_size proxy_pass name_servers local_nameservers`)
 
 func TestMessages_NameOptionsThatExist(t *testing.T) {

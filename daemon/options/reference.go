@@ -1,6 +1,6 @@
 package options
 
-// Reference is docs/config.md.
+// Reference is docs/reference/config.md.
 func Reference() string { return table().Reference(introduction) }
 
 const introduction = `# Configuration
@@ -17,6 +17,7 @@ Defaults are in YAML, and a blank one is false, 0 or empty. Where the default is
 of its own, which the description gives. A new installation changes six defaults in /etc/berth/00-defaults.yaml:
 ` + "`registrator.explicit`, `consul.strict_env`, `dns_config.hold_last_healthy`, `dns_config.stop_rebind`" + `,
 ` + "`consul.reverse_names` and, unless you set `backup.keep`, `backup.keep_daily`" + `.
+Two of these keys are in the section ` + "`consul`" + `, which earlier releases ignore, so that the file survives a rollback.
 
 ## Files
 

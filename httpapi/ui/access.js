@@ -51,7 +51,7 @@ export function access() {
   const status = read('/v1/acl/status', {}, 30), mode = status.value?.Mode;
   if (mode === 'off' || !status.value) {
     return { title: 'Access', body: [head('Access', ''), answerOf(status, () => h('p', {}, 'Access control is off: every program that reaches this port may read and change everything. ',
-      'Close the port with http_config.allow_write_http_from or addresses.http, or turn access control on: docs/by-hand.md#enable-acls has the steps, among them ', copyable('berth acl bootstrap'), '.'))] };
+      'Close the port with http_config.allow_write_http_from or addresses.http, or turn access control on: docs/reference/by-hand.md#enable-acls has the steps, among them ', copyable('berth acl bootstrap'), '.'))] };
   }
   const session = login.get(), me = session ? { error: fleet.refused } : read('/v1/acl/token/self', {}, 30);
   const signedIn = token.get() && me.error?.status !== 403 && me.value;

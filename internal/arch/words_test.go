@@ -21,7 +21,7 @@ var (
 )
 
 // forUsers are pages about keys, labels and metrics, whose names are often put together when the program runs.
-var forUsers = regexp.MustCompile(`^(README\.md|compose/.*|docs/(by-hand|calling|cluster|dns|host-dns|http-api|labels|limits|migration-.*|operations|proxies|quickstart|recovery|redeploy|security|troubleshooting)\.md)$`)
+var forUsers = regexp.MustCompile(`^(README\.md|compose/.*|docs/(calling|cluster|domain|names|operations|proxies|quickstart|recovery|redeploy|security|troubleshooting|reference/.*)\.md)$`)
 
 // madeByTargets are the directories whose contents depend on the make targets that have run.
 var madeByTargets = map[string]bool{"bin": true, "build": true, "dist": true}
@@ -81,7 +81,7 @@ func TestBackquotes_NameWhatExists(t *testing.T) {
 	eachFile(t, func(name, text string) {
 		code := text
 		switch {
-		case name == "docs/config.md": // made from the code
+		case name == "docs/reference/config.md": // made from the code
 		case filepath.Ext(name) == ".md":
 			texts[name], code = text, ""
 		case filepath.Ext(name) == ".go":

@@ -80,5 +80,5 @@ func Explain(log *slog.Logger, configured, resolved string) {
 		"import", "keys, tokens and queries move with `consul snapshot save` and "+
 			"`berth snapshot restore`, keys alone with `berth kv import`; until then a new cluster "+
 			"has no tokens, and without acl.tokens.initial_management anyone can bootstrap its ACLs; see "+
-			"docs/migration-consul.md")
+			"docs/reference/migration-consul.md")
 }

@@ -1,4 +1,4 @@
-// Package limits bounds what a small input may expand to. docs/limits.md lists the values.
+// Package limits bounds what a small input may expand to. docs/reference/limits.md lists the values.
 //
 // Only the places where input arrives use it. The state machine, snapshots and the journal do
 // not, so stored data above a limit still opens and all versions apply a log alike.

@@ -10,7 +10,7 @@ const Conflict = "cluster conflict"
 
 // ExportRemedy is that of KindExportPending.
 const ExportRemedy = "Keep that directory, make space there and in /tmp or TMPDIR, and run `berth init -join TOKEN` on " +
-	"that host. For corrupt files, see \"What is saved\" in docs/recovery.md."
+	"that host. For corrupt files, see \"What is saved\" in docs/reference/repairs.md."
 
 // Apart has the hosts on the other side of a fork.
 type Apart struct{ Nodes []string }

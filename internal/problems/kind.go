@@ -23,7 +23,7 @@ type row struct {
 	topic     string // starts the ID instead of the name, so that a problem can change its kind and stay open
 	what      string
 	remedy    string
-	openWhile string // for docs/troubleshooting.md; variants have none
+	openWhile string // for docs/reference/problems.md; variants have none
 
 	dismissible bool // its agent stores a dismissal in Dismissals; those of other warnings go to the WarningStore
 }

@@ -13,7 +13,7 @@ var (
 	KindNetworksUnknown = declare("networks-unknown", row{severity: Warning, public: true,
 		what:      "The Docker networks of $node are not known",
 		remedy:    "Let berth on that host read /networks of Docker's API.",
-		openWhile: "a [socket proxy](security.md#the-engines-socket) denies the list of networks"})
+		openWhile: "a [socket proxy](trust.md#the-engines-socket) denies the list of networks"})
 	KindDockerRestart = declare("docker-restart", row{severity: Warning, public: true,
 		what: "Containers on $node do not ask berth yet",
 		openWhile: "containers cannot [inherit berth from the host](host-dns.md#docker), and Docker or they have not " +
@@ -46,19 +46,19 @@ var (
 			"it"})
 	KindSearchDomain = declare("search-domain", row{severity: Warning,
 		what: "A Compose project's names on $node can lead to another application",
-		openWhile: "an earlier release's install has left [`service.consul` in the search list](upgrade.md#from-020) of a host " +
+		openWhile: "an earlier release's install has left [`service.consul` in the search list](older-releases.md#from-020) of a host " +
 			"with Docker"})
 	KindFailoverDenied = declare("failover-denied", row{severity: Warning,
 		what:      "DNS on $node cannot read a failover datacenter",
 		remedy:    "Create a token without -local, and run `berth acl set-agent-token dns` with it on that host.",
-		openWhile: "a [failover](redeploy.md#another-datacenter) datacenter refuses an agent's token for DNS"})
+		openWhile: "a [failover](datacenters.md#failover) datacenter refuses an agent's token for DNS"})
 	KindStaleReplica = declare("stale-replica", row{severity: Warning, unhealthy: true, public: true,
 		what:      "$node answers from a stale copy of the catalog",
 		remedy:    "Run `berth health` on that host, and check that it reaches the servers' port (ports.server).",
 		openWhile: "an agent lags, or its host responds but its report to the leader is 10 s overdue"})
 	KindLeft = declare("left", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node is out of its cluster",
-		openWhile: "this host [has left](operations.md#stop-leave-and-return) or was removed, and its agent runs"})
+		openWhile: "this host [has left](membership.md#stop-leave-and-return) or was removed, and its agent runs"})
 	KindWANJoin = declare("wan-join", row{severity: Warning,
 		what: "The WAN join of $node fails",
 		remedy: "Start those servers, and open their WAN port (ports.serf_wan, 8302 by default) for TCP and UDP in " +
@@ -70,7 +70,7 @@ var (
 			"-join TOKEN -datacenter NAME` instead. Datacenters that are configured by hand need the same encrypt key."})
 	KindCertificate = declare("certificate", row{severity: Critical, unhealthy: true, public: true,
 		what:      "$node has no valid host certificate",
-		openWhile: "an agent's [certificate](security.md#host-certificates) is missing, revoked, refused, or for another name"})
+		openWhile: "an agent's [certificate](trust.md#host-certificates) is missing, revoked, refused, or for another name"})
 	KindTLSExpiry = declare("tls-expiry", row{severity: Warning,
 		what:      "A TLS certificate of $node expires soon",
 		remedy:    expiryRemedy,
@@ -94,12 +94,12 @@ var (
 	KindHistorySetAside = declare("history-set-aside", row{severity: Critical, public: true,
 		what: "$node has set aside writes that the other servers lack",
 		remedy: "An old copy of a data directory was probably put back. Get what is missing as \"Servers have " +
-			"diverged\" in docs/recovery.md describes, then remove that directory.",
-		openWhile: "a server has [given up committed writes](recovery.md#a-server-has-set-writes-aside) that the leader " +
+			"diverged\" in docs/reference/repairs.md describes, then remove that directory.",
+		openWhile: "a server has [given up committed writes](repairs.md#a-server-has-set-writes-aside) that the leader " +
 			"lacks"})
 	KindExportPending = declare("export-pending", row{severity: Warning, remedy: ExportRemedy,
 		what:      "The former data of $node is not exported",
-		openWhile: "the [export](recovery.md#what-is-saved) of a server's former data has failed or was interrupted"})
+		openWhile: "the [export](repairs.md#what-is-saved) of a server's former data has failed or was interrupted"})
 	KindReadOnly = declare("read-only", row{severity: Critical, unhealthy: true, public: true,
 		what:      "The server $node only answers from its files",
 		openWhile: "a server's `data_dir` is on a read-only file system"})
@@ -117,7 +117,7 @@ var (
 		remedy: "Require a token for writes (docs/security.md#access-control). Or on that host set addresses.http to 127.0.0.1, " +
 			"or http_config.allow_write_http_from to [127.0.0.0/8], and restart berth. If you trust all who reach " +
 			"it, run `berth doctor -dismiss $id`.",
-		openWhile: "other hosts can [write to an agent's API](security.md#an-api-that-is-open-to-other-hosts) without a token"})
+		openWhile: "other hosts can [write to an agent's API](api-access.md#an-api-that-is-open-to-other-hosts) without a token"})
 	KindBackupFailed = declare("backup-failed", row{severity: Warning,
 		what:      "The scheduled backup on $node failed",
 		remedy:    "Correct what the reason names. The backup is tried again every minute.",
@@ -129,7 +129,7 @@ var (
 	KindNotificationFailed = declare("notification-failed", row{severity: Warning,
 		what:      "$node cannot deliver notifications",
 		remedy:    "Check the receiver, and the notify options on that host. Delivery is tried again.",
-		openWhile: "a [notification](operations.md#notifications) cannot be delivered"})
+		openWhile: "a [notification](../operations.md#notifications) cannot be delivered"})
 )
 
 // The kinds of services and containers.
@@ -145,10 +145,10 @@ var (
 	KindOnBackups = declare("on-backups", row{severity: Warning,
 		what:      "$service runs on its backups",
 		remedy:    "Repair or start a regular instance, and the name returns to it. `berth explain $service` has more.",
-		openWhile: "only a service's [backups](redeploy.md#a-backup-instance) are healthy"})
+		openWhile: "only a service's [backup instances](../names.md#a-backup-instance) are healthy"})
 	KindFailedOver = declare("failed-over", row{severity: Warning,
 		remedy: "Repair or start an instance here, and the name returns to it. `berth explain $service` has more.",
-		openWhile: "a service with a [failover](redeploy.md#another-datacenter) has no healthy instance here; critical " +
+		openWhile: "a service with a [failover](datacenters.md#failover) has no healthy instance here; critical " +
 			"if no other datacenter confirms one"})
 	kindNoFailover = declare("failed-over/nowhere", row{severity: Critical,
 		what: "$service cannot fail over",
@@ -158,7 +158,7 @@ var (
 		what: "$service has nowhere to fail over to",
 		remedy: "Repair or start an instance there, or the connection: `berth failover` shows each datacenter. The " +
 			"problem closes within a minute. To end the failover, run `berth failover -remove $service`.",
-		openWhile: "a service is healthy here, but none of its [failover](redeploy.md#another-datacenter) " +
+		openWhile: "a service is healthy here, but none of its [failover](datacenters.md#failover) " +
 			"datacenters has confirmed a healthy instance for 2 minutes"})
 	KindDNSMeta = declare("dns-meta", row{severity: Warning,
 		what:   "$service has a wrong DNS setting",
@@ -203,14 +203,14 @@ var (
 	KindAddressOverlap = declare("address-overlap", row{severity: Warning, topic: "overlap",
 		what:   "$service has addresses that only their own host can reach",
 		remedy: "`berth explain $service` shows what a host gets.",
-		openWhile: "DNS on some host [withholds](calling.md#which-address-a-client-gets) a service's container addresses, " +
+		openWhile: "DNS on some host [withholds](addresses.md) a service's container addresses, " +
 			"because its own networks have that range"})
 	KindMisspelt = declare("misspelt-name", row{severity: Warning,
 		remedy:    "Correct the name in the container's configuration, or register a service with it.",
 		openWhile: "a container [keeps asking](#a-name-is-misspelt) for a name that is close to a service's"})
 	KindProjectName = declare("project-name", row{severity: Warning,
 		openWhile: "a Compose project has a name that another application has registered, and berth [cannot guard " +
-			"it](calling.md#names-in-a-compose-project) with that project's DNS settings"})
+			"it](addresses.md#names-in-a-compose-project) with that project's DNS settings"})
 )
 
 // The kinds of hosts, as seen from outside their agents.
@@ -221,12 +221,12 @@ var (
 		openWhile: "gossip has marked a host failed, or its report is 10 s overdue and it accepts no connection of the leader"})
 	KindHostMissing = declare("host-missing", row{severity: Warning, topic: "host",
 		what: "Host $node is missing",
-		openWhile: "a [member](operations.md#stop-leave-and-return) has been stopped for 5 minutes, or neither gossip nor " +
+		openWhile: "a [member](membership.md#stop-leave-and-return) has been stopped for 5 minutes, or neither gossip nor " +
 			"the catalog has it"})
 	KindTwoClusters = declare("two-clusters", row{severity: Critical, topic: "host",
 		what: "There are two clusters: $node has started its own",
-		openWhile: "another cluster's server has the address of one of this cluster's, as after a second `berth init`; " +
-			"both sides report it"})
+		openWhile: "another cluster's server has the address of one of this cluster's, as after " +
+			"[a second `berth init`](repairs.md#a-server-was-set-up-again); both sides report it"})
 	KindSecondCluster = declare("two-clusters/second", row{severity: Critical,
 		what: "There are two clusters: $node is also expected in another",
 		remedy: "If that cluster still has servers, run `berth init -join TOKEN -server` on this host, with a token from " +
@@ -248,16 +248,16 @@ var (
 		remedy: "Check the route between them, open the gossip port (ports.serf_lan, 8301 by default) for TCP in both " +
 			"directions, and look for `nf_conntrack: table full` in the kernel's log. Meanwhile DNS may omit the instances at the other end.",
 		openWhile: "gossip has a host as alive, but for 30 s another has reached its gossip port neither way, or " +
-			"[no longer over TCP](redeploy.md#a-host-fails)"})
+			"[no longer over TCP](../names.md#a-host-fails)"})
 	KindClonedNetwork = declare("cloned-network", row{severity: Warning,
 		what: "$node has a copy of another host's Docker network",
 		remedy: "On one of the hosts, remove that network and create it again: `docker compose down`, then `docker " +
 			"compose up -d`.",
 		openWhile: "two hosts have a Docker network with the same ID, because [a machine was " +
-			"cloned](#this-host-is-a-clone)"})
+			"cloned](repairs.md#this-host-is-a-clone)"})
 	KindFirewall = declare("firewall", row{severity: Warning,
 		what: "Containers on $node cannot reach services on that host",
-		openWhile: "a [firewall](install.md#firewalls) keeps containers from berth or from services on their host; " +
+		openWhile: "a [firewall](firewalls.md) keeps containers from berth or from services on their host; " +
 			"only `berth doctor` as root on that host finds it"})
 	KindFirewallOutput = declare("firewall/output", row{severity: Critical,
 		what: "The firewall of $node blocks its own DNS queries"})
@@ -272,7 +272,7 @@ var (
 		remedy:    "Run `berth operator certificates enable` again: it names the hosts that it waits for.",
 		openWhile: "a [conversion](by-hand.md#convert-a-cluster) has begun, and has not ended"})
 	KindRemoving = declare("removing", row{severity: Warning,
-		openWhile: "a [removal](operations.md#retire-a-host) has revoked a certificate, and not rotated the keys"})
+		openWhile: "a [removal](../operations.md#retire-a-host) has revoked a certificate, and not rotated the keys"})
 	KindNoLeader = declare("no-leader", row{severity: Critical, unhealthy: true, public: true,
 		what: "Datacenter $datacenter has no leader: nothing can be written",
 		remedy: "Start the servers that are down: more than half must run and reach each other. " + SilentServers +
@@ -292,17 +292,17 @@ var (
 	KindDiverged = declare("diverged", row{severity: Critical, unhealthy: true, public: true,
 		what: "The servers' data have diverged",
 		remedy: "Restart no server yet. Run `berth operator raft verify`, and see \"Servers have diverged\" in " +
-			"docs/recovery.md.",
-		openWhile: "[the servers' data differ](recovery.md#servers-have-diverged)"})
+			"docs/reference/repairs.md.",
+		openWhile: "[the servers' data differ](repairs.md#servers-have-diverged)"})
 	KindCluster = declare("cluster", row{severity: Critical, unhealthy: true, public: true,
-		remedy: "Follow the steps above; docs/by-hand.md#when-two-clusters-meet has more.",
-		openWhile: "a recovery has left [two clusters](recovery.md#two-clusters), another cluster's servers have joined, a " +
-			"server stays uncompared, a datacenter was replaced, or agents are too old for the ACLs"})
+		remedy: "Follow the steps above; docs/reference/by-hand.md#when-two-clusters-meet has more.",
+		openWhile: "[old servers have returned](repairs.md#old-servers-have-returned) after a recovery, another cluster's " +
+			"servers have joined, a server stays uncompared, a datacenter was replaced, or agents are too old for the ACLs"})
 	KindFork = declare("cluster/fork", row{severity: Critical, unhealthy: true, public: true})
 	// The other side is only hosts that this cluster does not list.
 	KindForkClaimed = declare("cluster/fork-claimed", row{severity: Critical, public: true})
 	KindACLConflict = declare("acl-conflict", row{severity: Critical,
-		openWhile: "a [former primary datacenter](recovery.md#the-former-primary-datacenter-returns) has returned with ACLs of its own"})
+		openWhile: "a [former primary datacenter](repairs.md#the-former-primary-datacenter-returns) has returned with ACLs of its own"})
 	KindNoFailureTolerance = declare("no-failure-tolerance", row{severity: Warning,
 		what:      "Datacenter $datacenter has no failure tolerance",
 		remedy:    "Add a third server. `berth operator autopilot state` shows the servers.",
@@ -310,10 +310,10 @@ var (
 	KindMixedVersions = declare("mixed-versions", row{severity: Warning,
 		what:      "Datacenter $datacenter runs several versions of berth",
 		remedy:    "Finish the upgrade. `berth members` shows each agent's version.",
-		openWhile: "agents run [different versions](upgrade.md#mixed-versions)"})
+		openWhile: "agents run [different versions](older-releases.md#mixed-versions)"})
 	KindWeakerACLs = declare("weaker-acls", row{severity: Critical,
 		remedy: "Give all servers of the weaker datacenter the other's acl.enabled, acl.default_policy, acl.dry_run " +
-			"and primary_datacenter, and restart them. Then rotate the gossip key, as docs/by-hand.md describes.",
+			"and primary_datacenter, and restart them. Then rotate the gossip key, as docs/reference/by-hand.md describes.",
 		openWhile: "one of two federated datacenters has ACLs off, or lacks the other's default deny"})
 	KindUnreachable = declare("datacenter-unreachable", row{severity: Critical,
 		what:      "The problems of datacenter $datacenter cannot be read",

@@ -14,10 +14,10 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-var update = flag.Bool("update", false, "write the table of kinds in docs/troubleshooting.md")
+var update = flag.Bool("update", false, "write the table of kinds in docs/reference/problems.md")
 
 func TestKinds_Page(t *testing.T) {
-	const path = "../../docs/troubleshooting.md"
+	const path = "../../docs/reference/problems.md"
 	want := "| kind | open while |\n|---|---|\n"
 	for _, k := range slices.Sorted(maps.Keys(table)) {
 		if k == k.Listed() {
@@ -30,7 +30,7 @@ func TestKinds_Page(t *testing.T) {
 	if *update {
 		testutil.NoError(t, os.WriteFile(path, section.ReplaceAllLiteral(page, []byte(want)), 0o644))
 	} else if string(section.Find(page)) != want {
-		t.Error("docs/troubleshooting.md is outdated: run go test ./internal/problems -update")
+		t.Error("docs/reference/problems.md is outdated: run go test ./internal/problems -update")
 	}
 }
 

@@ -12,4 +12,4 @@ var KindDomainLoop = declare("domain-loop", row{severity: Warning,
 	what: "Names of your domain that no container has run into a forwarding loop on $node",
 	remedy: "Give a public domain another server in `dns_config.upstreams`, or list a private one in " +
 		"`dns_config.local_zones`. Then run `berth reload`.",
-	openWhile: "all upstreams [forward a domain with proof back](host-dns.md#prevent-a-loop), and a lookup has failed for that within 15 minutes"})
+	openWhile: "all upstreams [forward a domain with proof back](../domain.md#prevent-a-loop), and a lookup has failed for that within 15 minutes"})

@@ -27,7 +27,7 @@ func (s *service) familyWarning(v *view) []string {
 	}
 	slices.Sort(names)
 	return []string{fmt.Sprintf("DNS has only an IPv6 address for %s. Containers cannot reach it from these Docker networks, "+
-		"which have no IPv6: %s. See docs/cluster.md#hosts-without-ipv4.", s.names(entries(unreached)), enumerate(first(names, maxNetworks)))}
+		"which have no IPv6: %s. See docs/reference/init.md#hosts-without-ipv4.", s.names(entries(unreached)), enumerate(first(names, maxNetworks)))}
 }
 
 // viewOf returns the networks of the view that a bridge's containers have.

@@ -1,4 +1,4 @@
-# Alerts about berth for Prometheus. docs/operations.md says how to use them.
+# Alerts about berth for Prometheus. docs/reference/monitoring.md says how to use them.
 groups:
   - name: berth
     rules:

@@ -11,7 +11,7 @@ import (
 
 // Every key that a container may set is on the page about labels.
 func TestLabelsPage_NamesEveryKey(t *testing.T) {
-	page, err := os.ReadFile("../../docs/labels.md")
+	page, err := os.ReadFile("../../docs/reference/labels.md")
 	testutil.NoError(t, err)
 	source, err := os.ReadFile("checks.go")
 	testutil.NoError(t, err)
@@ -32,14 +32,14 @@ func TestLabelsPage_NamesEveryKey(t *testing.T) {
 	}
 	for _, k := range keys {
 		if k := strings.ToUpper(k); !regexp.MustCompile("`" + k + "\\b").Match(page) {
-			t.Errorf("docs/labels.md does not name %s", k)
+			t.Errorf("docs/reference/labels.md does not name %s", k)
 		}
 	}
 }
 
 // Every reason that explain may give has advice, and is on the page about labels.
 func TestReasons_AreAllExplained(t *testing.T) {
-	page, err := os.ReadFile("../../docs/labels.md")
+	page, err := os.ReadFile("../../docs/reference/labels.md")
 	testutil.NoError(t, err)
 	source, err := os.ReadFile("reasons.go")
 	testutil.NoError(t, err)
@@ -51,7 +51,7 @@ func TestReasons_AreAllExplained(t *testing.T) {
 			t.Errorf("%s: %+v", m[1], a)
 		}
 		if !strings.Contains(string(page), "`"+m[1]+"`") {
-			t.Errorf("docs/labels.md does not name %s", m[1])
+			t.Errorf("docs/reference/labels.md does not name %s", m[1])
 		}
 	}
 }

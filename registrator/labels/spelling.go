@@ -54,7 +54,7 @@ func (l *locator) reportName(st setting) {
 		}
 		l.keys.correct(&st, why, st.rewritten(meant.name, meant.value))
 	case st.label && strings.HasPrefix(field, "check_"):
-		l.keys.refuse(&st, "checks have no such key, see docs/labels.md")
+		l.keys.refuse(&st, "checks have no such key, see docs/reference/labels.md")
 	case st.label && !l.keys.compat && strings.HasPrefix(st.name, KeyPrefix):
 		l.reportBadPort(&st)
 	}

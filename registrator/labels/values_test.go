@@ -78,7 +78,7 @@ func FuzzCheckURL(f *testing.F) {
 func TestUnknownCheckKey_IsAHint(t *testing.T) {
 	c := parse(t, "publish 1000>80/tcp\nlabel SERVICE_CHECK_COLOUR=/h\nlabel SERVICE_CHECK_2_TCP=true")
 	testutil.Equal(t, testReader(t, nil).read(c).Hints,
-		[]string{"label SERVICE_CHECK_COLOUR: checks have no such key, see docs/labels.md"})
+		[]string{"label SERVICE_CHECK_COLOUR: checks have no such key, see docs/reference/labels.md"})
 }
 
 func TestLimits_PortWithLostNameIsRefused(t *testing.T) {

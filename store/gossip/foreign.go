@@ -13,7 +13,7 @@ import (
 // with the same key they would form one pool, and Consul would add berth's servers to its raft.
 var errConsul = errors.New("is a Consul agent, and berth cannot be a member of Consul's cluster: " +
 	"set retry_join to berth's servers, and give berth's cluster an encrypt key of its own " +
-	"(docs/migration-consul.md)")
+	"(docs/reference/migration-consul.md)")
 
 func isConsul(n *memberlist.Node) bool {
 	tags, _ := decodeTags(n.Meta) // none: not Consul

@@ -1,4 +1,4 @@
-##@ Benchmarks (docs/speed.md)
+##@ Benchmarks (docs/reference/speed.md)
 
 bench-latency: build ## container start to name, stop to gone, on real containers
 	@$(BERTH_FETCH) engine

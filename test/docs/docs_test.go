@@ -18,8 +18,8 @@
 // testdata/host has its files, and stand-ins for systemctl and journalctl. Except on the page about
 // clusters by hand, `berth init` has joined them: the first and each server-N as servers.
 //
-// testdata/scaffold/NAME.sh prepares what docs/NAME.md takes for granted. With named hosts it runs on
-// each, before the agent starts.
+// testdata/scaffold/NAME.sh prepares what NAME.md, of the guide or the reference, takes for granted.
+// With named hosts it runs on each, before the agent starts.
 package docs
 
 import (
@@ -106,7 +106,7 @@ func (b block) commands() int {
 // ran counts the commands of all pages.
 var ran atomic.Int32
 
-// scaffoldOf is the script testdata/scaffold/NAME.sh of docs/NAME.md, or empty.
+// scaffoldOf is the script testdata/scaffold/NAME.sh of a page NAME.md, or empty.
 func scaffoldOf(t *testing.T, page string) string {
 	t.Helper()
 	name := strings.TrimSuffix(filepath.Base(page), ".md") + ".sh"
@@ -115,6 +115,12 @@ func scaffoldOf(t *testing.T, page string) string {
 		testutil.NoError(t, err)
 	}
 	return string(text)
+}
+
+// withScaffold adds the page's scaffold to its blocks, since the scaffold's docker commands need an engine too.
+func withScaffold(t *testing.T, page string, list []block) []block {
+	t.Helper()
+	return append(slices.Clone(list), block{kind: "sh run", text: scaffoldOf(t, page)})
 }
 
 // scaffold prepares what a page takes for granted on a reader's host, in the repository's root.
@@ -168,7 +174,7 @@ func runBlocks(t *testing.T, page string, list []block, where func(block) []*she
 }
 
 // generated pages, and those for developers: nothing to run there.
-var notRead = []string{"docs/config.md", "docs/http-api.md", "docs/architecture.md", "docs/decisions"}
+var notRead = []string{"docs/reference/config.md", "docs/reference/http-api.md", "docs/architecture.md", "docs/decisions"}
 
 // pages are the README and all that lies below docs, for users.
 func pages(t *testing.T) []string {
@@ -212,7 +218,7 @@ func TestPages_EveryCommandWorks(t *testing.T) {
 					readOnHosts(t, page, list)
 					return
 				}
-				sh := newShell(t, hostFor(t, list).command)
+				sh := newShell(t, hostFor(t, withScaffold(t, page, list)).command)
 				scaffold(t, page, sh)
 				if page == "docs/quickstart.md" {
 					list = readUntilFault(t, page, list, sh)
@@ -273,14 +279,14 @@ func TestPages_EveryConfigurationValidates(t *testing.T) {
 
 // A setting that a page about DNS or security names is one of the reference.
 func TestPages_SettingsExist(t *testing.T) {
-	settings, err := os.ReadFile(filepath.Join(root, "docs/config.md"))
+	settings, err := os.ReadFile(filepath.Join(root, "docs/reference/config.md"))
 	testutil.NoError(t, err)
 	known := map[string]bool{
 		"accepted_payload_size": true, "last_known": true, "group_add": true, "my_app": true, // HAProxy's, a value, Docker's, and a service
 		"net.ipv4.neigh.default.gc_thresh2": true, "gc_thresh3": true, // the kernel's
 		"consul_sd_configs": true,                                          // Prometheus's
 		"network_mode":      true, "depends_on": true, "enable_ipv6": true, // Compose's
-		"dns_prefer": true, "dns_limit": true, // metadata
+		"dns_prefer": true, "dns_limit": true, "dns_hold": true, // metadata
 	}
 	for _, m := range regexp.MustCompile("(?m)^\\| (`[^|]+)").FindAllSubmatch(settings, -1) {
 		for _, key := range regexp.MustCompile("`([a-z0-9_.*]+)`").FindAllSubmatch(m[1], -1) {
@@ -291,24 +297,30 @@ func TestPages_SettingsExist(t *testing.T) {
 			}
 		}
 	}
-	for _, page := range []string{"docs/dns.md", "docs/security.md", "docs/cluster.md", "docs/by-hand.md", "docs/calling.md", "docs/migration-dnsmasq.md", "docs/limits.md"} {
+	for _, name := range strings.Fields(`security cluster calling names reference/dns reference/acls reference/api-access
+		reference/trust reference/init reference/datacenters reference/addresses reference/by-hand reference/limits
+		reference/migration-dnsmasq`) {
+		page := "docs/" + name + ".md"
 		text, err := os.ReadFile(filepath.Join(root, page))
 		testutil.NoError(t, err)
 		for _, m := range regexp.MustCompile("`([a-z]+(?:[_.][a-z0-9]+)*_[a-z0-9_.]*[a-z0-9])[:`]").FindAllSubmatch(text, -1) {
 			if key := string(m[1]); !known[key] {
-				t.Errorf("%s names the setting %s, which docs/config.md does not have", page, key)
+				t.Errorf("%s names the setting %s, which docs/reference/config.md does not have", page, key)
 			}
 		}
 	}
 }
 
-// The index in the README has every page.
-func TestPages_AreInTheREADME(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
-	testutil.NoError(t, err)
+// Every page is at most two links from the README, which lists the guide and the index of the reference.
+func TestPages_AreInAnIndex(t *testing.T) {
+	const reference = "docs/reference/"
 	for _, page := range append(pages(t), notRead...) {
-		if page != "README.md" && !strings.Contains(string(text), "("+page) {
-			t.Errorf("README.md does not name %s", page)
+		index, target := "README.md", page
+		if name, ok := strings.CutPrefix(page, reference); ok && name != "README.md" {
+			index, target = reference+"README.md", name
+		}
+		if page != "README.md" && !strings.Contains(prose(t, index), "("+target) {
+			t.Errorf("%s does not name %s", index, page)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func hostNames(list []block) []string {
 func readOnHosts(t *testing.T, page string, list []block) {
 	t.Helper()
 	shells := bootHosts(t, page, list)
-	if page != "docs/by-hand.md" {
+	if page != "docs/reference/by-hand.md" {
 		initCluster(hostNames(list), shells)
 	}
 	runBlocks(t, page, list, func(b block) []*shell {
@@ -76,8 +76,7 @@ func bootHosts(t *testing.T, page string, list []block) map[string]*shell {
 	testutil.NoError(t, os.WriteFile(hostsFile, []byte(table), 0o600))
 
 	lan := dockertest.Netns(t)
-	// The scaffold's docker commands need an engine too.
-	commands := append(slices.Clone(list), block{kind: "sh run", text: scaffoldOf(t, page)})
+	commands := withScaffold(t, page, list)
 	ip(t, lan, "link add lan up type bridge")
 	shells := map[string]*shell{}
 	for i, name := range names {

@@ -106,12 +106,14 @@ func TestPages_NamedInTheSourceExist(t *testing.T) {
 	}
 }
 
-// The manual describes this release. What concerns earlier ones is on the page about upgrades.
+// The manual describes this release. What concerns earlier ones is on the pages about upgrades.
 func TestPages_NameNoRelease(t *testing.T) {
 	release := regexp.MustCompile(`(?m)^.*(^|[^\d.])0\.\d\.0([^\d.]|\.\s).*$`)
-	for _, page := range append(pages(t), "docs/config.md", "docs/http-api.md") {
-		if line := release.FindString(prose(t, page)); line != "" && page != "docs/upgrade.md" {
-			t.Errorf("%s: move this to docs/upgrade.md: %s", page, line)
+	upgrades := []string{"docs/upgrade.md", "docs/reference/older-releases.md"}
+	measured := "docs/reference/speed.md" // its figures name their release
+	for _, page := range append(pages(t), "docs/reference/config.md", "docs/reference/http-api.md") {
+		if line := release.FindString(prose(t, page)); line != "" && page != measured && !slices.Contains(upgrades, page) {
+			t.Errorf("%s: move this to one of %q: %s", page, upgrades, line)
 		}
 	}
 }

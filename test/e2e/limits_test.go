@@ -102,7 +102,7 @@ func preparedQuery(members string) request {
 	return request{"POST", "/v1/query", `{"Name":"q` + fmt.Sprint(len(members)) + `","Template":{"Type":"name_prefix_match"},"Service":{` + members + `}}`}
 }
 
-// apiLimits has a request of any size for each limit of docs/limits.md that one request can reach.
+// apiLimits has a request of any size for each limit of docs/reference/limits.md that one request can reach.
 var apiLimits = []struct {
 	name  string
 	limit int
@@ -152,7 +152,7 @@ func withCommas(n int) string {
 
 func TestLimits_AtAndAbove(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/limits.md")
+	page, err := os.ReadFile("../../docs/reference/limits.md")
 	testutil.NoError(t, err)
 	a := startCapped(t)
 	for _, l := range apiLimits {
@@ -162,7 +162,7 @@ func TestLimits_AtAndAbove(t *testing.T) {
 		}
 		a.refuses(l.name, l.of(l.limit+1), strconv.Itoa(l.limit))
 		if !strings.Contains(string(page), withCommas(l.limit)) {
-			t.Errorf("docs/limits.md lacks %s, the limit of %s", withCommas(l.limit), l.name)
+			t.Errorf("docs/reference/limits.md lacks %s, the limit of %s", withCommas(l.limit), l.name)
 		}
 	}
 }

@@ -62,11 +62,11 @@ type move struct {
 	old, new *movingHost
 	hosts    []*movingHost
 
-	restore, mirror string // the commands of docs/migration-consul.md
+	restore, mirror string // the commands of docs/reference/migration-consul.md
 }
 
 func (m *move) readPage() {
-	page, err := os.ReadFile("../../docs/migration-consul.md")
+	page, err := os.ReadFile("../../docs/reference/migration-consul.md")
 	testutil.NoError(m.t, err)
 	blocks := regexp.MustCompile("(?s)```sh move\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	testutil.Equal(m.t, len(blocks), 2)
@@ -130,7 +130,7 @@ func (h *movingHost) awaitAllNames() {
 		berth resolve -dns-addr 127.0.0.1:53 $name.service.consul; done | wc -l`, `^6\n`)
 }
 
-// swap is the step "Move each host" of docs/migration-consul.md, in either direction.
+// swap is the step "Move each host" of docs/reference/migration-consul.md, in either direction.
 func (m *move) swap(h *movingHost, to string) {
 	m.t.Helper()
 	leaving, start := `"$CONSUL"`, m.startNew

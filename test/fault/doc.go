@@ -5,7 +5,7 @@
 // iproute2, iptables and strace: `make fault`. A Cluster starts, kills, wipes, moves and cuts off
 // hosts; whatever happens to the test process, a janitor process removes what it made.
 //
-// TestPromise_* are those rows of the table of failures in docs/recovery.md that need real processes;
+// TestPromise_* are those rows of the tables of failures in docs/reference/failures.md and store/DESIGN.md that need real processes;
 // daemon/sim_*_test.go has the others. TestSchedule grows one
 // server to three as `berth init` does, and runs registrations, KV reads and writes, transactions and
 // locks while faults come at random (plan_test.go). In each run a server loses data and meets a second

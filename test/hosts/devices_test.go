@@ -10,7 +10,7 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// TestDevice follows docs/devices.md on two clients, and calls the device from the server and its containers.
+// TestDevice follows docs/reference/devices.md on two clients, and calls the device from the server and its containers.
 func TestDevice(t *testing.T) {
 	testutil.Long(t)
 	l := lab.New(t)
@@ -18,7 +18,7 @@ func TestDevice(t *testing.T) {
 	hosts := l.Cluster(3)
 	server, a, b := hosts[0], hosts[1], hosts[2]
 	nas.KeepRunning("nas", "/shared/webapp -name nas 5000")
-	page, j := l.ReadTutorial("docs/devices.md"), l.NewJudge(server)
+	page, j := l.ReadTutorial("docs/reference/devices.md"), l.NewJudge(server)
 
 	j.CleanStep("registered")
 	page.Run("domain add", server)

@@ -10,7 +10,7 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// TestFork undoes a mistaken recovery by the steps of "Two clusters" in docs/recovery.md.
+// TestFork undoes a mistaken recovery by the steps of "Old servers have returned" in docs/reference/repairs.md.
 func TestFork(t *testing.T) {
 	testutil.Long(t)
 	const accessor, oddKey = "b0000000-0000-4000-8000-000000000001", `"it's a//key ü?#%"`

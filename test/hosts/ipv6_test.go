@@ -20,7 +20,7 @@ func TestIPv6Only(t *testing.T) {
 	const prefix, upstream = "2001:db8::", "2001:db8::53"
 	l := lab.New(t)
 	l.UseDebian13()
-	doc, ipv6 := l.ReadTutorial("docs/cluster.md#three-hosts"), l.ReadTutorial("docs/cluster.md#hosts-without-ipv4")
+	doc, ipv6 := l.ReadTutorial("docs/cluster.md#three-hosts"), l.ReadTutorial("docs/reference/init.md#hosts-without-ipv4")
 	doc.Dir, doc.IPv6Prefix = "/root/shop", prefix
 	h1, h2, h3, router := l.NewHost(1), l.NewHost(2), l.NewHost(3), l.NewHost(4)
 	lab.Must(t, "sh", "-c", doc.Script("make deb")+" DIST="+l.Shared+" GZIP_LEVEL=0")

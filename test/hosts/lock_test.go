@@ -9,7 +9,7 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// TestLock runs a job on a client, with the rights that docs/locks.md names. The server waits for the same lock.
+// TestLock runs a job on a client, with the rights that docs/reference/locks.md names. The server waits for the same lock.
 func TestLock(t *testing.T) {
 	testutil.Long(t)
 	hosts := lab.New(t).Cluster(2)

@@ -24,6 +24,7 @@ func TestDockerOnly(t *testing.T) {
 	testutil.Long(t)
 	l := lab.New(t)
 	page := l.ReadTutorial("docs/install.md#in-a-container")
+	upgrade, reference := l.ReadTutorial("docs/upgrade.md"), l.ReadTutorial("docs/reference/container.md")
 	h1, h2, h3 := l.NewHost(1), l.NewHost(2), l.NewHost(3)
 	all := []*lab.Host{h1, h2, h3}
 	l.ShareSidecar(h1)
@@ -71,7 +72,7 @@ func TestDockerOnly(t *testing.T) {
 		for _, h := range all {
 			old := h.Sh("docker compose ps -q berth")
 			h.Sh(newImage)
-			page.Run("up -d --wait", h)
+			upgrade.Run("up -d --wait", h)
 			h.Sh("[ $(docker compose ps -q berth) != " + old + " ]")
 			j.Arrive(j.Clients)
 			h.Await("berth operator autopilot state | grep 'Failure Tolerance: *1'")
@@ -100,7 +101,7 @@ func TestDockerOnly(t *testing.T) {
 	l.BuildPackage()
 	h2.Refuses("dpkg -i /shared/berth_*.deb", "Move to the package")
 	h2.Sh("dpkg --purge berth; " + lab.Healthy)
-	page.Run("sidecar.sock", h2)
+	reference.Run("sidecar.sock", h2)
 	h2.Sh("dpkg -i /shared/berth_*.deb")
 	h2.Await("berth health")
 	h2.Sh("berth host install -yes; systemctl restart docker; " + bothWork)
@@ -108,7 +109,7 @@ func TestDockerOnly(t *testing.T) {
 
 	h1.Sh("berth remove -yes host-3")
 	h3.Sh("docker rm -f $(docker ps -q --filter ancestor=glibc)")
-	page.Run("berth-host-dns", h3)
+	reference.Run("berth-host-dns", h3)
 	h3.Sh(outsideOK)
 	testutil.Equal(t, h3.Sh(footprint), before)
 }

@@ -43,7 +43,7 @@ func TestUserDomains_BehindARouter(t *testing.T) {
 
 	inLab := strings.NewReplacer("10.0.0.1", h.IP, "10.0.0.2", h.IP, "9.9.9.9", l.Address(53))
 	block := func(anchor string) string {
-		section := testutil.ReadPage(t, lab.Root, "docs/host-dns.md#"+anchor)
+		section := testutil.ReadPage(t, lab.Root, "docs/domain.md#"+anchor)
 		return inLab.Replace(regexp.MustCompile("(?s)```\\w*\n(.*?)```").FindStringSubmatch(section)[1])
 	}
 	forward := func(lines string) {
@@ -52,7 +52,7 @@ func TestUserDomains_BehindARouter(t *testing.T) {
 		testutil.Equal(t, router.Sh(addressOf("wiki.example.com")), h.IP)
 		testutil.Equal(t, router.Sh(addressOf("shop.apps.internal")), h.IP)
 	}
-	forward(block("dnsmasq-and-pi-hole"))
+	forward(block("laptops-and-phones"))
 	testutil.Equal(t, router.Sh(addressOf("loop.example.com")), "") // or else the manual's next step is needless
 
 	h.Sh("echo '" + block("prevent-a-loop") + "' >/etc/berth/domains.yaml; berth reload")

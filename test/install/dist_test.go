@@ -132,7 +132,7 @@ func checkDarwin(t *testing.T, dist, arch string) {
 	dir := t.TempDir()
 	sh(t, dir, "tar -xzf '"+dist+"/berth_"+version.Number()+"_darwin_"+arch+".tar.gz' --strip-components 1")
 	testutil.Equal(t, sh(t, dir, "echo * share/*"), "bin share share/bash-completion share/doc share/fish share/man share/zsh")
-	sh(t, dir, "test -x bin/berth && test -s share/doc/berth/docs/macos.md")
+	sh(t, dir, "test -x bin/berth && test -s share/doc/berth/docs/reference/macos.md")
 	info, err := buildinfo.ReadFile(filepath.Join(dir, "bin/berth"))
 	testutil.NoError(t, err)
 	contains(t, info.String(), "GOOS=darwin\n", "GOARCH="+arch+"\n", "CGO_ENABLED=0")

@@ -114,6 +114,7 @@ func (m *machine) reset(t *testing.T) {
 
 func TestInstall(t *testing.T) {
 	l, page := lab.New(t), lab.ReadPage(t, "docs/install.md#as-a-service")
+	reference := lab.ReadPage(t, "docs/reference/packages.md")
 	h := l.NewHost(1)
 	checkout := filepath.Join(l.Shared, "berth")
 	clone(t, checkout)
@@ -166,11 +167,12 @@ func TestInstall(t *testing.T) {
 	t.Log("the source, without root")
 	asDev := func(script string) string { return "su dev -c 'set -e; " + inCheckout + script + "'" }
 	refused(t, "cannot write to /usr/local/bin")(m.Try(asDev("make install")))
-	m.Sh(asDev(page.Command("make install PREFIX") + "; $HOME/.local/bin/berth version; make uninstall PREFIX=$HOME/.local"))
+	m.Sh(asDev(reference.Command("make install PREFIX") + "; $HOME/.local/bin/berth version; make uninstall PREFIX=$HOME/.local"))
 	testutil.Equal(t, m.Sh("find /home/dev/.local /etc/berth* ! -type d 2>/dev/null || true"), "")
 	refused(t, "is newer than the build")(m.Try(inCheckout + "touch -c kv.go; make install"))
 	m.reset(t)
 	page.RequireAllUsed()
+	reference.RequireAllUsed()
 }
 
 // installBelowDestdir does what a distribution's packager does.

@@ -23,7 +23,7 @@ func (m *machine) hasManual(t *testing.T, prefix string) {
 	contains(t, m.Sh("systemctl show -p Documentation berth"), "file:"+strings.ReplaceAll(dir, " ", "%20")+"/README.md")
 	m.Sh("cd '" + dir + `'
 		test -x compose/redeploy.sh
-		ls README.md docs/install.md packaging/prometheus/berth.rules.yml compose/haproxy/haproxy.cfg
+		ls README.md docs/install.md docs/reference/README.md packaging/prometheus/berth.rules.yml compose/haproxy/haproxy.cfg
 		rm -rf /shared/manual
 		cp -R . /shared/manual`)
 	manual := os.DirFS(m.shared + "/manual")

@@ -61,7 +61,7 @@ func TestConfigKeys(t *testing.T) {
 func TestConfigDefaultsSuitThePreviousRelease(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		if testrelease.Before(r.commit, testrelease.Fourth) {
-			t.Skip("docs/upgrade.md has the steps")
+			t.Skip("docs/reference/older-releases.md has the steps")
 		}
 		cmd := exec.Command(r.binary, "validate", "../../cmd/berth/internal/hostinit/newinstall/defaults.yaml")
 		cmd.Env = []string{"BERTH_DATA_DIR=" + t.TempDir(), "BERTH_BIND_ADDR=127.0.0.1"}

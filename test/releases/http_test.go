@@ -16,7 +16,7 @@ import (
 // routes returns the methods of each endpoint, from the page that the release generated.
 func (r release) routes(t *testing.T) map[string][]string {
 	all := map[string][]string{}
-	page := readFile(t, r.source, "docs/http-api.md")
+	page := r.referencePage(t, "http-api.md")
 	for _, m := range matches("^\\| (`/v1/[^|]*) \\| ([A-Z, ]+) \\|.*", page) {
 		if !strings.HasSuffix(m[0], "| 401 |") { // listed, but not implemented
 			for _, path := range matches("`([^`]+)`", m[1]) {

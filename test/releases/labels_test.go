@@ -37,7 +37,7 @@ var labelCases = []string{
 	"CHECK_DOCKER=true", "CHECK_DOCKER_SCRIPT=true", "CHECK_CMD=true", "CHECK_SCRIPT=true",
 }
 
-// labelCasesSince020 have keys that are in the tables of docs/labels.md since 0.2.0.
+// labelCasesSince020 have keys that are in the tables of docs/reference/labels.md since 0.2.0.
 var labelCasesSince020 = []string{
 	"ONEOFF=true DNS_HOLD=false",
 	"CHECK_HTTP=/up CHECK_HTTP_METHOD=POST CHECK_BODY=ping",
@@ -52,7 +52,7 @@ var labelCasesSince030 = []string{"PROTOCOL=https DNS_BACKUP=true DNS_PREFER=hos
 // endpoint shows.
 func TestLabels(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
-		page := readFile(t, r.source, "docs/labels.md")
+		page := r.referencePage(t, "labels.md")
 		all, options := labelCases, "registrator: {allow_script_checks: true}"
 		if strings.Contains(page, "`ONEOFF`") {
 			all = slices.Concat(labelCases, labelCasesSince020)

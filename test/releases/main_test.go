@@ -90,6 +90,15 @@ func readFile(t *testing.T, path ...string) string {
 	return string(b)
 }
 
+// referencePage returns a page of the release's reference, which lay directly in docs before 0.6.0.
+func (r release) referencePage(t *testing.T, name string) string {
+	t.Helper()
+	if _, err := os.Stat(filepath.Join(r.source, "docs/reference")); err == nil {
+		return readFile(t, r.source, "docs/reference", name)
+	}
+	return readFile(t, r.source, "docs", name)
+}
+
 func absolute(t *testing.T, path string) string {
 	t.Helper()
 	path, err := filepath.Abs(path)

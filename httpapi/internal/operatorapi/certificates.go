@@ -28,7 +28,7 @@ func (h *Handlers) CertificatesEnable(c *web.Call) (any, error) {
 	}
 	if h.cfg.Store.ACLMode() == berth.ACLOff && h.cfg.Certificates.Status().Stage == hostcert.StageOff {
 		return nil, berth.Invalid("no host could be added afterwards, because join tokens need ACLs: " +
-			"first set acl.enabled on the servers, as in docs/by-hand.md#enable-acls")
+			"first set acl.enabled on the servers, as in docs/reference/by-hand.md#enable-acls")
 	}
 	return h.cfg.Certificates.Enable(c.Ctx)
 }

@@ -224,7 +224,7 @@ const HeaderReader = "X-Berth-Reader"
 // it from all that it receives.
 const headerTokenHash = "X-Berth-Token-Hash"
 
-// String describes the need as docs/http-api.md does.
+// String describes the need as docs/reference/http-api.md does.
 func (n Need) String() string {
 	right := fmt.Sprintf("%s:%s", n.What, n.Level)
 	switch n.Scope {

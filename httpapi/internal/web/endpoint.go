@@ -14,7 +14,7 @@ const (
 	OnLeaderOrAgent                  // on the leader; without one, on the agent that was asked
 )
 
-// String describes the placement as docs/http-api.md does.
+// String describes the placement as docs/reference/http-api.md does.
 func (p Placement) String() string {
 	return [...]string{"agent", "agent, or dc=", "agent, or node=", "any server", "by read mode", "leader", "leader; without one, agent"}[p]
 }

@@ -1,6 +1,6 @@
 // Package image is the entrypoint of berth's container images: it makes them accept the commands,
 // mounts and variables of Consul's and registrator's images. It is active only where the marker
-// file of an image exists, never for a binary on a host. docs/migration-consul.md#in-containers describes the behaviour.
+// file of an image exists, never for a binary on a host. docs/reference/dropin.md describes the behaviour.
 package image
 
 import (
@@ -21,7 +21,7 @@ const (
 )
 
 // UseDropIn is the remedy for all that the default target cannot do.
-const UseDropIn = "use the image berth-dropin (docker build --target dropin, see docs/migration-consul.md#in-containers)"
+const UseDropIn = "use the image berth-dropin (docker build --target dropin, see docs/reference/dropin.md)"
 
 // Image is the container that this process runs in.
 type Image struct {

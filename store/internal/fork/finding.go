@@ -129,7 +129,7 @@ func remedy(all []side, joinTokens bool) string {
 	} else if joinTokens {
 		text += ", and a report that repeats its other changes"
 	}
-	return text + `; "Two clusters" in docs/recovery.md has more.`
+	return text + `; "Old servers have returned" in docs/reference/repairs.md has more.`
 }
 
 func loss(own string, other Server) string {

@@ -26,7 +26,7 @@ func (s *Formation) WhyStuck() string {
 			"and `berth init` starts an empty cluster"
 	case s.raft.Refilling():
 		return "this server's raft files were set aside, and it waits for a leader to refill it: " +
-			`start the other servers. If they are corrupt too, see "A file is corrupt" in docs/recovery.md`
+			`start the other servers. If they are corrupt too, see "A file is corrupt" in docs/reference/repairs.md`
 	}
 	return ""
 }

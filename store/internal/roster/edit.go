@@ -41,7 +41,7 @@ type Edit struct {
 var (
 	errNoCertificates = berth.Invalid("this needs host certificates: run `berth operator certificates enable`")
 	errNoPrimary      = errors.New("this needs the leader of the primary datacenter")
-	errFull           = berth.Rejected("the roster exceeds the limit of a raft entry, 64 MiB: move to a new cluster (docs/limits.md#removed-hosts)")
+	errFull           = berth.Rejected("the roster exceeds the limit of a raft entry, 64 MiB: move to a new cluster (docs/reference/limits.md#removed-hosts)")
 )
 
 // Apply makes the change in r.

@@ -101,7 +101,7 @@ func (c *removeCommand) carryOut(e *cli.Env, plan removal.Plan, remove func() (r
 	}
 	e.Printf("Removed %s.", subject(done))
 	if plan.Status == "alive" {
-		e.Printf("If you keep that machine, run `berth host uninstall` there, and restart Docker.")
+		e.Printf("If you keep that machine, run `berth host uninstall` there, and restart Docker if it says so.")
 	}
 	return 0
 }

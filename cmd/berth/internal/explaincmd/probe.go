@@ -186,7 +186,7 @@ func resolverFault(ctx context.Context, name string, host serviceurl.Client) str
 
 // resolverAdvice says how this host's programs get a name that berth has.
 func resolverAdvice() string {
-	const page = "docs/host-dns.md#your-domains-under-systemd-resolved"
+	const page = "docs/reference/host-dns.md#your-domains-under-systemd-resolved"
 	switch r, _ := record.Load(new(hostdns.Host)); {
 	case !platform.Linux:
 		return thishost.PrintAdvice + "."

@@ -30,7 +30,7 @@ var hostSpecs = []cli.Spec{{
 	Help: "Finds out which program writes /etc/resolv.conf, tests the running agent, and shows the\n" +
 		"changes. If you agree, it makes them. If names then do not resolve, it undoes everything\n" +
 		"within seconds. Run again, it repairs and upgrades the installation, and keeps its options\n" +
-		"unless you give others. docs/host-dns.md lists what each mode writes.",
+		"unless you give others. docs/reference/host-dns.md lists what each mode writes.",
 	New: func() cli.Action { return new(hostInstall) },
 
 	UsageStatus: cli.ExitWrongUsage,

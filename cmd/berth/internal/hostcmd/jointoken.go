@@ -74,7 +74,7 @@ func readJoinTarget(e *cli.Env) (joinTarget, error) {
 	case err != nil:
 	case self.Stats["serf_lan"]["encrypted"] != "true":
 		err = errors.New("this cluster has no gossip key: run `berth init` on a lone server, " +
-			"or see docs/by-hand.md")
+			"or see docs/reference/by-hand.md")
 	case target.cluster == "" || len(target.servers) == 0:
 		err = errors.New("this agent knows no server with a cluster ID: see `berth health`; " +
 			"servers of berth 0.1.0 must be upgraded first")

@@ -75,7 +75,7 @@ func (f *founder) planFirst() (p *plan, err error) {
 		err = f.checkExisting(key)
 	case shared && !secured:
 		return nil, fmt.Errorf("this server has other agents (%s), which a new key or default deny "+
-			"would cut off: secure the cluster as docs/by-hand.md "+
+			"would cut off: secure the cluster as docs/reference/by-hand.md "+
 			"describe, then run this command again", problems.Names(s.Members))
 	case shared:
 		p.file = p.file.With("acl", map[string]any{"root_cli": true})
@@ -83,7 +83,7 @@ func (f *founder) planFirst() (p *plan, err error) {
 	default:
 		if err = f.planNew(p, key, former, !secured); err == nil && len(s.UserData) > 0 && !secured {
 			f.host.say("This server keeps its %s. Programs that use the HTTP API need a token from now "+
-				"on: see docs/by-hand.md#enable-acls.", problems.Names(s.UserData))
+				"on: see docs/reference/by-hand.md#enable-acls.", problems.Names(s.UserData))
 		}
 	}
 	if err != nil {

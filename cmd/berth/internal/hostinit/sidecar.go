@@ -20,7 +20,7 @@ var SidecarDirs = []string{ConfigDir, DataDir, backupfile.DefaultDir}
 
 const (
 	firstFile = "berth.yaml"
-	firstText = "# The configuration of berth. docs/config.md lists all options. After a change run `berth reload`.\n" +
+	firstText = "# The configuration of berth. docs/reference/config.md lists all options. After a change run `berth reload`.\n" +
 		"data_dir: " + DataDir + "\n"
 	loneServer = "# A datacenter with a single host, until `berth init` secures it or joins a cluster.\n" +
 		"server: true\nbootstrap_expect: 1\n"

@@ -86,7 +86,7 @@ func (c *lockCommand) config(e *cli.Env, args []string) kvlock.Config {
 	}
 	if most := cfg.MaxRetries(); c.retry > most {
 		e.Errorf("Warning: -monitor-retry counts as %d, since a session lasts a day at most. "+
-			"If this holder dies, the next one waits four days; fewer retries shorten that (docs/locks.md)", most)
+			"If this holder dies, the next one waits four days; fewer retries shorten that (docs/reference/locks.md)", most)
 	}
 	return cfg
 }
@@ -118,7 +118,7 @@ func (c *lockCommand) release(ctx context.Context, e *cli.Env, l *kvlock.Lock, h
 	if released := l.Close(ctx); held && released {
 		c.say(e, "Cleanup succeeded")
 	} else if held {
-		e.Errorf("Warning: the lock could not be released, so its next holder waits for the session to expire (docs/locks.md)")
+		e.Errorf("Warning: the lock could not be released, so its next holder waits for the session to expire (docs/reference/locks.md)")
 	}
 }
 

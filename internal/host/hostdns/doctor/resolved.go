@@ -55,7 +55,7 @@ func (d *doctor) userRoutes(ctx context.Context) {
 	}
 	search := resolvconf.Read(d.h.Path(hostdns.ResolvedReal)).Domains()
 	watched := routes.Current(ctx, d.h)
-	const manual = "see docs/host-dns.md#your-domains-under-systemd-resolved"
+	const manual = "see docs/reference/host-dns.md#your-domains-under-systemd-resolved"
 	if names := routes.Missing(d.h, slices.Concat(watched, install.RoutedDomains(d.r)), search); len(names) > 0 {
 		d.note("if this lasts, "+manual, "systemd-resolved does not route %s to berth", plaintext.Some(names, 5, plaintext.Line))
 	}

@@ -25,14 +25,14 @@ const (
         forward-addr: %[2]s@%[3]d
 `
 	macHeading = `# These commands make macOS ask berth at %[1]s for its domains. To undo that, remove the files.
-# Some versions ignore them for 127.0.0.1: see docs/macos.md#run-an-agent
+# Some versions ignore them for 127.0.0.1: see docs/reference/macos.md#run-an-agent
 sudo mkdir -p %[4]s
 `
 	macFile = `printf 'nameserver %[2]s\nport %[3]d\n' | sudo tee %[4]s/NAME
 `
 	loopAdvice = `
 berth forwards the names in your domains that no container has. If its upstream is the
-resolver in front, they go in a circle: see docs/host-dns.md#prevent-a-loop
+resolver in front, they go in a circle: see docs/domain.md#prevent-a-loop
 `
 )
 

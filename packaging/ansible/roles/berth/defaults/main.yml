@@ -8,7 +8,7 @@ berth_encrypt: ""
 # The address at which other hosts reach this one.
 berth_address: "{{ ansible_default_ipv4.address }}"
 berth_server: "{{ inventory_hostname in groups['berth_servers'] }}"
-# Further options for /etc/berth/berth.yaml, see docs/config.md.
+# Further options for /etc/berth/berth.yaml, see docs/reference/config.md.
 berth_config: {}
 # Whether this host and its new containers ask berth for every name (`berth host install`, which restarts nothing).
 berth_host_dns: false
