@@ -120,7 +120,7 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](web-ui.md).
   ` + "`URLs`" + ` has [the service's URLs](addresses.md#the-urls-of-a-service), the best first.
 - ` + "`/v1/agent/urls`" + ` maps each service of the agent's datacenter to its best URL, if it has one.
-  With ` + "`?links`" + `, each service has an object instead. Its ` + "`URL`" + ` is the best one [without a caveat](web-ui.md), and
+  With ` + "`?links`" + `, each service has an object instead. Its ` + "`URL`" + ` is the best one [that is not likely to fail](web-ui.md), and
   ` + "`ByAddress`" + ` is one for devices that do not use berth's DNS.
 - ` + "`/v1/catalog/instances`" + ` lists all instances by node, with their [verdicts](failures.md#verdicts). ` + "`only-passing=`" + ` overrides
   that option of the responding agent. A blocking query may return only the changed nodes, without ` + "`Verdict`" + ` and ` + "`Reason`" + `.

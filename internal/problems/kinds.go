@@ -207,7 +207,7 @@ var (
 			"because its own networks have that range"})
 	KindMisspelt = declare("misspelt-name", row{severity: Warning,
 		remedy:    "Correct the name in the container's configuration, or register a service with it.",
-		openWhile: "a container [keeps asking](#a-name-is-misspelt) for a name that is close to a service's"})
+		openWhile: "a container keeps asking for a name that is close to a service's"})
 	KindProjectName = declare("project-name", row{severity: Warning,
 		openWhile: "a Compose project has a name that another application has registered, and berth [cannot guard " +
 			"it](addresses.md#names-in-a-compose-project) with that project's DNS settings"})
@@ -248,7 +248,7 @@ var (
 		remedy: "Check the route between them, open the gossip port (ports.serf_lan, 8301 by default) for TCP in both " +
 			"directions, and look for `nf_conntrack: table full` in the kernel's log. Meanwhile DNS may omit the instances at the other end.",
 		openWhile: "gossip has a host as alive, but for 30 s another has reached its gossip port neither way, or " +
-			"[no longer over TCP](../names.md#a-host-fails)"})
+			"[no longer over TCP](failures.md#failed-hosts)"})
 	KindClonedNetwork = declare("cloned-network", row{severity: Warning,
 		what: "$node has a copy of another host's Docker network",
 		remedy: "On one of the hosts, remove that network and create it again: `docker compose down`, then `docker " +

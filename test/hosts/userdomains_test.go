@@ -52,7 +52,7 @@ func TestUserDomains_BehindARouter(t *testing.T) {
 		testutil.Equal(t, router.Sh(addressOf("wiki.example.com")), h.IP)
 		testutil.Equal(t, router.Sh(addressOf("shop.apps.internal")), h.IP)
 	}
-	forward(block("laptops-and-phones"))
+	forward(block("forward-to-berth"))
 	testutil.Equal(t, router.Sh(addressOf("loop.example.com")), "") // or else the manual's next step is needless
 
 	h.Sh("echo '" + block("prevent-a-loop") + "' >/etc/berth/domains.yaml; berth reload")
