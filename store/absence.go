@@ -78,7 +78,7 @@ func (a absence) finding() problems.Finding {
 		remedy = "To return, run `berth init -join TOKEN` here, " +
 			"with a token from a server's `berth join-token create`."
 	}
-	remedy += " To retire this host, run `berth host uninstall` here, restart Docker, and remove berth."
+	remedy += " To retire this host, run `berth host uninstall` here, restart Docker if it says so, and remove berth."
 	return problems.Finding{Kind: problems.KindLeft, Why: why + ", so it only forwards DNS queries", Remedy: remedy}
 }
 
