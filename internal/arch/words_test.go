@@ -21,7 +21,9 @@ var (
 )
 
 // forUsers are pages about keys, labels and metrics, whose names are often put together when the program runs.
-var forUsers = regexp.MustCompile(`^(README\.md|compose/.*|docs/(calling|cluster|domain|names|operations|proxies|quickstart|recovery|redeploy|security|troubleshooting|reference/.*)\.md)$`)
+var forUsers = regexp.MustCompile(`^(README\.md|compose/.*|docs/(calling|cluster|domain|names|operations|proxies|quickstart|recovery|redeploy|security|troubleshooting)\.md|` +
+	`docs/reference/(acls|addresses|api-access|backups|by-hand|datacenters|dns|drains|dropin|failures|host-dns|http-api|init|labels|` +
+	`limits|membership|migration-.*|monitoring|platforms|problems|proxies|repairs|resolvers|restarts|trust|web-ui)\.md)$`)
 
 // madeByTargets are the directories whose contents depend on the make targets that have run.
 var madeByTargets = map[string]bool{"bin": true, "build": true, "dist": true}
