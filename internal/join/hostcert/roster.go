@@ -110,6 +110,19 @@ func (r *Roster) Removed(datacenter, node string) bool {
 	return slices.ContainsFunc(r.Revoked, named) && !slices.ContainsFunc(r.Hosts, named)
 }
 
+// RevokedAs returns the revoked entries that a removal of node has to finish. Those of earlier hosts with that name
+// count only until the authority is replaced.
+func (r *Roster) RevokedAs(datacenter, node string) []Host {
+	named := slices.DeleteFunc(slices.Clone(r.Revoked), func(h Host) bool { return !h.Is(datacenter, node) })
+	switch {
+	case r.Exposed:
+		return named
+	case r.Removed(datacenter, node):
+		return named[len(named)-1:]
+	}
+	return nil
+}
+
 func (r *Roster) isRevoked(key PublicKey) bool {
 	return slices.ContainsFunc(r.Revoked, func(h Host) bool { return h.Key == key })
 }

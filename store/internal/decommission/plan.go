@@ -125,7 +125,7 @@ func (pl *planner) identify(context.Context) error {
 	present := pl.knownHosts()
 	known, found := present, false
 	if pl.certified { // for a removal that was interrupted
-		known = slices.Concat(pl.cfg.Credentials.Roster().Revoked, present)
+		known = slices.Concat(pl.cfg.Credentials.Roster().RevokedAs(pl.Datacenter, pl.Node), present)
 	}
 	for _, host := range known {
 		if !host.Is(pl.Datacenter, pl.Node) {

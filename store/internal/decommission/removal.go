@@ -77,8 +77,8 @@ func Unfinished(self *identity.Node, keeper *credentials.Keeper) (list []problem
 	}
 	var clients []string // which one command removes
 	for _, id := range r.Removing {
-		wasServer := func(h hostcert.Host) bool { return h.WasServer && h.Is(id.Datacenter, id.Node) }
-		if id.Datacenter == self.Datacenter && r.Removed(id.Datacenter, id.Node) && !slices.ContainsFunc(r.Revoked, wasServer) {
+		wasServer := slices.ContainsFunc(r.RevokedAs(id.Datacenter, id.Node), func(h hostcert.Host) bool { return h.WasServer })
+		if id.Datacenter == self.Datacenter && r.Removed(id.Datacenter, id.Node) && !wasServer {
 			clients = append(clients, id.Node)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/join/hostcert"
 	"berth/internal/join/removal"
 	"berth/internal/testkit/testutil"
 	"berth/store/command"
@@ -115,5 +116,56 @@ func TestRun_NamesTheCommandThatFinishesAFailedRemoval(t *testing.T) {
 		_, err = r.Run(t.Context())
 		featuretest.Fails(t, err, "run again: berth remove n3 n4")
 		testutil.Equal(t, len(cfg.Directory.Members(false)), 5) // so that the second removal finds them
+	})
+}
+
+func TestPlan_TellsAClientFromTheRemovedServerOfItsName(t *testing.T) {
+	withDeadHosts(t, func(t *testing.T, cfg Config, _ *server) {
+		edit := func(change func(*hostcert.Roster) error) {
+			r, err := cfg.Credentials.Roster().Edit(change)
+			testutil.NoError(t, err)
+			_, err = cfg.Credentials.Take(hostcert.Grant{Roster: r})
+			testutil.NoError(t, err)
+		}
+		join := func(server bool) {
+			edit(func(r *hostcert.Roster) error {
+				id := hostcert.Identity{Node: "reused", Datacenter: "dc1", Server: server}
+				return r.List(hostcert.Host{Identity: id, Key: hostcert.NewKey().Public()}, false)
+			})
+		}
+		revoke := func(node string) {
+			edit(func(r *hostcert.Roster) error {
+				r.Revoke("dc1", node)
+				r.MarkRemoving(hostcert.Identity{Node: node, Datacenter: "dc1"})
+				return nil
+			})
+		}
+		rotate := func() { edit(func(r *hostcert.Roster) error { return r.Rotate(r.GossipKeys[0]) }) }
+		asServer := func() bool {
+			r, err := Plan(t.Context(), cfg, "", "reused")
+			testutil.NoError(t, err)
+			return r.Server
+		}
+
+		join(true)
+		revoke("reused")
+		testutil.Equal(t, asServer(), true)
+		rotate()
+		testutil.Equal(t, asServer(), true) // root's tokens may still have to be replaced
+
+		join(false)
+		testutil.Equal(t, asServer(), false)
+		revoke("reused")
+		testutil.Equal(t, asServer(), false)
+		revoke("n3")
+		unfinished := Unfinished(cfg.Self, cfg.Credentials)
+		testutil.Equal(t, len(unfinished), 1)
+		testutil.Equal(t, unfinished[0].Remedy, "Run `berth remove reused n3` on a server of dc1.")
+		rotate()
+
+		join(true)
+		revoke("reused")
+		join(false)
+		testutil.Equal(t, asServer(), true) // the server's removal has stopped, and this one finishes it
 	})
 }
