@@ -70,7 +70,7 @@ func TestExplain_URLs(t *testing.T) {
 	check("https://me:"+secret+"@wiki.example.com/", 1, "`berth domain add -proxy-labels example.com`")
 	a.run("domain", "add", "example.com").mustSay(t, 0)
 	a.awaitOutput("example.com", "domain", "list")
-	check("a.b.example.com", 1, "`berth domain add -proxy-labels example.com`")
+	check("a.b.example.com", 1, "`berth domain add -proxy-labels example.com`", "SERVICE_HOSTS=a.b.example.com", "SERVICE_NAME")
 	check("example.org", 1, "-proxy-labels DOMAIN")
 	check("shop.co.uk", 1, "co.uk is a public suffix", "www.shop.co.uk", "`berth domain add -proxy-labels shop.co.uk`")
 	a.run("domain", "add", "duckdns.org").mustSay(t, 0, "Warning: duckdns.org is a public suffix")

@@ -57,7 +57,7 @@ func isWithin(host, domain string) bool { return strings.HasSuffix("."+host, "."
 
 // hostRemedy says how a container gets a host name.
 func hostRemedy(host string, list []domains.Domain, listErr error) string {
-	label := "the label SERVICE_HOSTS=" + host
+	label := "the label SERVICE_HOSTS=" + host + " beside its SERVICE_NAME"
 	switch {
 	case client.HasStatus(listErr, http.StatusNotFound): // an older agent
 		return "Give a container " + label + ", and list its domain in registrator.allow_hosts."
