@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -277,6 +278,21 @@ func TestEveryCommandHasHelp(t *testing.T) {
 	if m := manual(); !strings.Contains(m, `.SS "berth resolve [options] NAME [TYPE]"`) {
 		t.Error("the manual page does not show resolve")
 	}
+}
+
+func TestHelp_OptionsNameOnlyTheCommandsOwnFlags(t *testing.T) {
+	otherCommand, flag := regexp.MustCompile("`[^`]*`"), regexp.MustCompile(`\s(-[a-z](?:-?\w)+)(?:[\s,;.:=)]|$)`)
+	checked := 0
+	for _, s := range specs() {
+		_, options, _ := strings.Cut(s.HelpText(), "\nOptions:")
+		for _, named := range flag.FindAllStringSubmatch(otherCommand.ReplaceAllString(options, ""), -1) {
+			checked++
+			if !strings.Contains(options, "\n  "+named[1]+"\n") {
+				t.Errorf("the help of %s names %s, which it does not have", s.Name, named[1])
+			}
+		}
+	}
+	testutil.Equal(t, checked > 0, true)
 }
 
 func TestValidate(t *testing.T) {

@@ -45,7 +45,7 @@ func (c *drainCommand) Flags(f *cli.FlagSet) {
 	f.HTTP()
 	f.Formats()
 	f.Datacenter("datacenter to query; empty is the agent's own")
-	lastingFlag(f, &c.lasts)
+	lastingFlag(f, &c.lasts, "-end")
 	f.StringVar(&c.reason, "reason", "", "reason, shown to operators")
 	f.StringVar(&c.node, "node", "", "only on this host")
 	f.StringVar(&c.kind, "type", "", "what NAME is, if it can be several things: service, container or instance")

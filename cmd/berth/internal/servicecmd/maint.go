@@ -34,7 +34,7 @@ func (c *maintCommand) Flags(f *cli.FlagSet) {
 	f.BoolVar(&c.enable, "enable", false, "enable maintenance mode")
 	f.BoolVar(&c.disable, "disable", false, "disable maintenance mode")
 	f.StringVar(&c.reason, "reason", "", "reason, shown to operators")
-	lastingFlag(f, &c.lasts)
+	lastingFlag(f, &c.lasts, "-disable")
 	f.StringVar(&c.service, "service", "", "ID of the service; empty is the whole node")
 }
 
@@ -110,9 +110,9 @@ func (c *maintCommand) list(e *cli.Env) int {
 	return 0
 }
 
-// lastingFlag adds the flag for the duration of a maintenance.
-func lastingFlag(f *cli.FlagSet, to *time.Duration) {
-	f.Func("for", "duration, such as 30m; the default is until -end", func(text string) (err error) {
+// lastingFlag adds the flag for the duration of a maintenance. end is the command's flag that ends one.
+func lastingFlag(f *cli.FlagSet, to *time.Duration, end string) {
+	f.Func("for", "duration, such as 30m; the default is until "+end, func(text string) (err error) {
 		if *to, err = duration.Parse(text); err != nil || *to <= 0 {
 			return errors.New("use a duration such as 30m")
 		}
