@@ -60,11 +60,14 @@ func TestDomain(t *testing.T) {
 	b.Sh("runuser -u nobody -- berth wait wiki.example.com")
 	b.Sh("berth explain https://wiki.example.com/page | grep -x 'URL: *https://wiki.example.com'")
 
-	t.Log("a move under load")
+	t.Log("a redeploy and a move under load")
 	laptop.Sh("systemd-run -u load sh -c 'exec /shared/load -rate 50 -post https://wiki.example.com/ >/root/load.log 2>&1'")
 	laptop.Sh("systemd-run -u fresh sh -c 'while sleep 0.1; do curl -sS https://wiki.example.com >>/root/fresh.log 2>&1; done'")
 	laptop.Await("grep sent load.log")
 	page.Run("mkdir", b)
+	leadsTo(a.IP, b.IP)
+	a.Sh(`cd wiki; berth drain -wait -node "$(hostname)" wiki.example.com; sleep 15
+		docker compose up -d --force-recreate; berth wait $(docker compose ps -aq wiki)`)
 	leadsTo(a.IP, b.IP)
 	page.Run("berth drain", a)
 	leadsTo(b.IP)
