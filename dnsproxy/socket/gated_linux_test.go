@@ -3,7 +3,10 @@
 package socket
 
 import (
+	"errors"
+	"runtime"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -38,4 +41,17 @@ func TestGated_UnmutingReportsWhatArrivedMeanwhile(t *testing.T) {
 		_, err = unix.Read(fd, make([]byte, 8))
 		testutil.NoError(t, err)
 	}
+}
+
+func TestLines_ThatNeverRunReleaseTheirDescriptor(t *testing.T) {
+	lines, err := NewLines()
+	testutil.NoError(t, err)
+	epoll := lines.epoll
+	testutil.Eventually(t, 5*time.Second, 10*time.Millisecond, func() error {
+		runtime.GC()
+		if epoll.Control(func(uintptr) {}) == nil {
+			return errors.New("the descriptor is still open")
+		}
+		return nil
+	})
 }

@@ -65,7 +65,9 @@ func NewLines() (*Lines, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Lines{epoll: epoll, open: map[int]*Line{}, spare: map[int][]int{}}, nil
+	s := &Lines{epoll: epoll, open: map[int]*Line{}, spare: map[int][]int{}}
+	runtime.AddCleanup(s, (*gated).close, epoll) // if Run is never called
+	return s, nil
 }
 
 // Run reads all lines until ctx ends. Then it closes those that are still open and gives them an error.
