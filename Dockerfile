@@ -59,7 +59,7 @@ COPY packaging/image/layout.sh /tmp/
 RUN if command -v apk; then apk add --no-cache ca-certificates curl jq tzdata; fi \
  && sh /tmp/layout.sh dropin "" \
  && rm /tmp/layout.sh
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG COMMIT
 LABEL org.opencontainers.image.title="berth-dropin" \
       org.opencontainers.image.description="berth with the entrypoint of Consul's and registrator's images" \
@@ -78,7 +78,7 @@ CMD ["agent", "-dev", "-client", "0.0.0.0"]
 
 FROM scratch
 # A label cannot be read from a file. A test keeps this default equal to internal/version/VERSION.
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG COMMIT
 LABEL org.opencontainers.image.title="berth" \
       org.opencontainers.image.description="Service discovery for Docker hosts: registrator, catalog and DNS in one daemon" \

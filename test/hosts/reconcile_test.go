@@ -25,13 +25,14 @@ func TestReconcile_Upgrade(t *testing.T) {
 	l := lab.New(t)
 	l.BuildPackage()
 	releases := map[string]string{}
-	for _, commit := range []string{testrelease.Fourth, testrelease.Fifth, testrelease.Sixth} {
+	for _, commit := range []string{testrelease.Fourth, testrelease.Fifth, testrelease.Sixth, testrelease.Seventh} {
 		releases[commit] = "apt-get install -y " + l.BuildRelease(commit) + "; berth init -yes"
 	}
 	for i, c := range []struct{ name, before string }{
 		{"0.3.0", withDhclient + releases[testrelease.Fourth]},
 		{"0.4.0", withDhclient + releases[testrelease.Fifth] + "; berth host install -yes -search last"},
 		{"0.5.0", fmt.Sprintf(useResolved, l.Address(53), "") + "\n" + releases[testrelease.Sixth]},
+		{"0.6.0", withDhclient + releases[testrelease.Seventh]},
 	} {
 		l.RunHost(i+1, c.name, func(l *lab.Lab, h *lab.Host) {
 			h.Sh(c.before)
@@ -46,7 +47,7 @@ func TestReconcile_Upgrade(t *testing.T) {
 			h.Sh("apt-get purge -y berth >/tmp/out 2>&1; grep -m1 -e ^Warning -e '^  re' /tmp/out | grep 'no DNS until Docker restarts'")
 		})
 	}
-	l.RunHost(4, "failure", func(l *lab.Lab, h *lab.Host) {
+	l.RunHost(7, "failure", func(l *lab.Lab, h *lab.Host) {
 		h.Sh(withDhclient + releases[testrelease.Fifth])
 		before := h.Sh(hostSettings)
 		h.Sh(`d=/run/systemd/system/berth-watch.service.d; mkdir $d; printf '[Service]\nExecStartPre=/bin/sh -c "exit 7"\nRestart=no\n' >$d/x.conf`)

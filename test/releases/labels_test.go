@@ -96,6 +96,7 @@ func TestLabels(t *testing.T) {
 			})
 			f := facts{}
 			f.addValues("", saved.Containers)
+			f.drop(`\.Held\[`)             // The agent adds these whenever it next looks at the host's addresses.
 			return f.drop(`\.StayOnHost `) // now every check of a container is confined
 		}
 		want := definitions(r.binary)

@@ -19,19 +19,20 @@ import (
 
 // The commits of the releases.
 const (
-	First  = "ed0e246" // 0.1.0, which has neither ACLs nor history
-	Second = "fca5729" // also calls itself 0.1.0
-	Third  = "2220a5c" // 0.2.0
-	Fourth = "4f92454" // 0.3.0, the first with host certificates
-	Fifth  = "3d74164" // 0.4.0, the first with the standby and `berth recover`
-	Sixth  = "036ca50" // 0.5.0, the first with `berth domain`
+	First   = "ed0e246" // 0.1.0, which has neither ACLs nor history
+	Second  = "fca5729" // also calls itself 0.1.0
+	Third   = "2220a5c" // 0.2.0
+	Fourth  = "4f92454" // 0.3.0, the first with host certificates
+	Fifth   = "3d74164" // 0.4.0, the first with the standby and `berth recover`
+	Sixth   = "036ca50" // 0.5.0, the first with `berth domain`
+	Seventh = "0076b40" // 0.6.0, the first with proofs of names
 
 	// Last is the release from which most users upgrade to this build.
-	Last = Sixth
+	Last = Seventh
 )
 
 // All lists the releases, oldest first.
-var All = []string{First, Second, Third, Fourth, Fifth, Sixth}
+var All = []string{First, Second, Third, Fourth, Fifth, Sixth, Seventh}
 
 // Before reports whether one release is older than another.
 func Before(commit, other string) bool { return slices.Index(All, commit) < slices.Index(All, other) }

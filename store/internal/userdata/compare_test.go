@@ -106,3 +106,8 @@ func TestFrame_KeepsItsKey(t *testing.T) {
 		"\nif $failed; then exit 1; elif unrepeated 9; then api PUT kv/berth-repeated-1/ID.1 9; fi",
 	})
 }
+
+// Reports of different releases share this key too.
+func TestMark_KeepsItsKey(t *testing.T) {
+	testutil.Equal(t, row{Row: recovery.Row{Key: "ID", Index: 7, Created: 6}}.mark(), `"$marks"/ID/7`)
+}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hosttest"
@@ -87,6 +88,27 @@ func TestRecord_OfAWatchedHostOf050(t *testing.T) {
 	b := hosttest.InstalledBy(t, dir)
 	conf := resolvconf.Parse([]byte(b.Read(hostdns.ResolvConfPath)))
 	testutil.Equal(t, fmt.Sprint(formerServers(conf)), "[10.9.9.9]")
+}
+
+// 0.6.0 was killed during `berth host install -search last`, on a host with systemd, Docker and a superseded lease.
+func TestResume_AnUnfinishedChangeOf060(t *testing.T) {
+	dir := filepath.Join(testrelease.Seventh, "unfinished")
+	fixture := filepath.Join("..", "testdata", dir, "host-dns.json")
+	r, err := readFixture(t, fixture)
+	testutil.NoError(t, err)
+	testutil.HoldsJSON(t, r, fixture)
+
+	b := hosttest.InstalledBy(t, dir)
+	hosttest.UnderSystemd(b)
+	for _, c := range r.Files() {
+		b.Write(c.Path, string(c.After.Data))
+	}
+	b.Write(hostdns.DhcpcdOwn, branchLease)
+	testutil.NoError(t, os.Chtimes(b.Path(hostdns.DhcpcdOwn), time.Time{}, time.Unix(100, 0)))
+	r, err = Resume(b.Host)
+	testutil.NoError(t, err)
+	testutil.Equal(t, r.Phase+" "+r.Choices.Search, "installed first")
+	hosttest.Contains(t, watched(t, b), "[corp.example]")
 }
 
 func TestRecord_KeepsTheServersThatDockerdHasLoaded(t *testing.T) {
