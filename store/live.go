@@ -54,6 +54,7 @@ func newLive(s *Store) *Live {
 }
 
 // SpeakFor names the agent whose instances this host tells its peers. Call it before the store runs.
+// If the agent also has the method Rounds of agent.Agent, a busy host returns sooner after an outage.
 func (l *Live) SpeakFor(agent peersync.Agent) {
 	s := l.store
 	l.exchange = peersync.New(peersync.Config{

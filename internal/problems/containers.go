@@ -21,11 +21,11 @@ const (
 var internalPort = []string{"not-published", "loopback-only"}
 
 // AddContainers adds what follows from the registrator's explanations. overdue reports whether an
-// instance was deregistered because its check stayed critical.
+// instance was deregistered because its check stayed critical. Programs written for 0.4.0 pass no dismissed warnings.
 func (r *Report) AddContainers(
-	node string, containers []berth.ContainerReport, overdue func(serviceID string) bool, dismissed DismissedWarnings,
+	node string, containers []berth.ContainerReport, overdue func(serviceID string) bool, dismissed ...DismissedWarnings,
 ) {
-	isDismissed := dismissed.matcher()
+	isDismissed := slices.Concat(dismissed...).matcher()
 	for i := range containers {
 		c := &containers[i]
 		for _, port := range c.Ports {

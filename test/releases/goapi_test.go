@@ -87,12 +87,13 @@ func TestGoAPI(t *testing.T) {
 		output(t, cmd)
 		return file
 	}
-	now := export(t, root)
+	now, exported := export(t, root), exportFiles(t, root)
 	moved := regexp.MustCompile(`^changed from \w+ to berth/dnsproxy/forward\.\w+$`)
 	asOnPage := strings.NewReplacer("./", "", "(*", "", ")", "",
 		"aclStore", "Store", "catalogStore", "Store")
 	eachRelease(t, func(t *testing.T, r release) {
 		report := output(t, exec.Command(apidiff, "-m", "-incompatible", export(t, r.source), now))
+		wantReachableKept(t, r, exported)
 		broken, listed := facts{}, facts{}
 		first := r.commit == testrelease.First
 		for _, m := range matches(`^- (.*?): (.*)`, report) {

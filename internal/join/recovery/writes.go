@@ -40,8 +40,12 @@ func Singular(kind string) string {
 	return strings.TrimSuffix(strings.Replace(kind, "ies", "y", 1), "s")
 }
 
-// With counts n more rows.
-func (w Writes) With(kind string, n int) Writes {
+// With counts more rows. Programs written for 0.5.0 leave the number out, which means one.
+func (w Writes) With(kind string, rows ...int) Writes {
+	n := 1
+	if len(rows) > 0 {
+		n = rows[0]
+	}
 	i := slices.IndexFunc(w, func(c Count) bool { return c.Kind == kind })
 	if i < 0 {
 		return append(w, Count{kind, n})

@@ -22,7 +22,7 @@ type behindTag struct {
 	cfg     *Config
 	wanted  atomic.Bool // gossip follows it, which takes time
 	changed signal.Broadcast
-	since   uint64 // Agent.Rounds when this host fell behind; only update uses it
+	since   uint64 // rounds when this host fell behind; only update uses it
 }
 
 // begin sets the tag before gossip runs, because a starting host has yet to write its instances.
@@ -35,14 +35,22 @@ func (b *behindTag) begin() {
 func (b *behindTag) update() bool {
 	var behind bool
 	if agent := b.cfg.Agent; b.wanted.Load() {
-		behind = !agent.Written() && agent.Rounds() < b.since+catchUpRounds
+		behind = !agent.Written() && b.rounds() < b.since+catchUpRounds
 	} else {
-		behind, b.since = agent.Waiting() >= writeGrace, agent.Rounds()
+		behind, b.since = agent.Waiting() >= writeGrace, b.rounds()
 	}
 	if b.wanted.Swap(behind) != behind {
 		b.changed.Fire()
 	}
 	return behind
+}
+
+// rounds counts the writes that the catalog has taken. It stays 0 for an Agent that was written for 0.5.0.
+func (b *behindTag) rounds() uint64 {
+	if agent, ok := b.cfg.Agent.(interface{ Rounds() uint64 }); ok {
+		return agent.Rounds()
+	}
+	return 0
 }
 
 // announce keeps the gossip tag in step with this host's writes, until ctx ends.

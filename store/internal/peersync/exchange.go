@@ -49,7 +49,6 @@ type Agent interface {
 	Awaits(source string) bool
 	Written() bool          // the catalog has them all
 	Waiting() time.Duration // for the catalog
-	Rounds() uint64         // counts the writes that the catalog has taken
 	WatchEntries() <-chan struct{}
 }
 

@@ -33,7 +33,6 @@ func (h *host) Awaits(string) bool                  { return false }
 func (h *host) Written() bool                       { return !h.unwritten.Load() }
 func (h *host) Waiting() time.Duration              { return 0 }
 func (h *host) WatchEntries() <-chan struct{}       { return nil }
-func (h *host) Rounds() uint64                      { return 0 }
 func (h *host) Lag() time.Duration                  { return 0 }
 func (h *host) Leader() string                      { return h.leader }
 func (h *host) Contact() (Contact, <-chan struct{}) { return h.contact, nil }
@@ -101,6 +100,28 @@ func TestState_KeepsThisHostsFormerRowsUntilRunStarts(t *testing.T) {
 }
 
 // Gossip sends no datagrams here, as in a network that blocks UDP.
+// countingHost has the optional method of an Agent.
+type countingHost struct {
+	*host
+	rounds uint64
+}
+
+func (h *countingHost) Rounds() uint64 { return h.rounds }
+
+func TestBehindTag_OnlyAnAgentThatCountsReturnsWithUnwrittenChanges(t *testing.T) {
+	h := &countingHost{host: &host{}}
+	for agent, want := range map[Agent][]bool{h: {true, true, false, false}, h.host: {true, true, true, false}} {
+		tag := behindTag{cfg: &Config{Agent: agent}}
+		tag.wanted.Store(true)
+		var behind []bool
+		for h.rounds = 0; h.rounds < 4; h.rounds++ {
+			h.unwritten.Store(h.rounds < 3)
+			behind = append(behind, tag.update())
+		}
+		testutil.Equal(t, behind, want)
+	}
+}
+
 func TestBehindTag_EndsWithTheLastWriteAndRemindsTheLeader(t *testing.T) {
 	slow := func(_ int, cfg *ports.Config) {
 		cfg.LAN.Timing.GossipInterval, cfg.LAN.Timing.ProbeInterval = time.Hour, time.Hour
