@@ -13,6 +13,7 @@ const (
 	flapOutages = 3
 	minDowntime = 8 * time.Second  // in all; the elections of a rolling restart take less
 	flapWindow  = 15 * time.Minute // outages that are further apart are unrelated
+	longOutage  = 4 * time.Minute  // one that outlasts this by the delay is never part of flapping
 )
 
 // flaps has the recent outages of services and hosts.
@@ -29,9 +30,11 @@ type flap struct {
 	problem    problems.Problem
 	open       bool
 	began      time.Time // Since of the first outage that counts
+	opened     time.Time // when the latest outage was first seen
 	seen       time.Time // when it was last open
 	outages    int
 	downtime   time.Duration
+	longest    time.Duration // of the outages that have ended
 	longestGap time.Duration
 	deployed   map[string]time.Time // when ServiceState.Deployed last had each
 	flapping   bool
@@ -39,6 +42,15 @@ type flap struct {
 
 // minCalm is how long a problem that has flapped must stay away at least.
 func minCalm(delay time.Duration) time.Duration { return max(10*delay, time.Minute) }
+
+// outlasts reports whether the latest outage of f is clearly longer than those of series, which may be f itself.
+func (f *flap) outlasts(series *flap, delay time.Duration) bool {
+	limit := longOutage
+	if series.flapping {
+		limit = min(2*series.longest, limit)
+	}
+	return f.seen.Sub(f.opened) > limit+delay
+}
 
 // see notes that a problem is open.
 func (all flaps) see(p problems.Problem, now time.Time, delay time.Duration, services serviceLookup) {
@@ -56,6 +68,9 @@ func (all flaps) see(p problems.Problem, now time.Time, delay time.Duration, ser
 		f.longestGap = max(f.longestGap, now.Sub(f.seen))
 		f.discountRedeploy(services)
 	}
+	if !f.open {
+		f.opened = now
+	}
 	f.open, f.seen = true, now
 	all[key] = f
 	if f.outages >= flapOutages && f.downtime > max(delay, minDowntime) && !f.flapping {
@@ -70,21 +85,34 @@ func (all flaps) isEasing(key flapKey) bool {
 	return worse != nil && worse.open
 }
 
-// endUnseen ends the outages that see has not noted now, and forgets those that a calm has followed.
+// endUnseen ends the outages that see has not noted now. It forgets a series that a calm has followed, or an outage that
+// outlasts it and is at least as bad.
 func (all flaps) endUnseen(now time.Time, delay time.Duration, services serviceLookup) {
+	open := map[string]*flap{}
+	for key, f := range all {
+		if f.seen.Equal(now) {
+			open[key.subject] = f
+		}
+	}
 	for key, f := range all {
 		if f.seen.Equal(now) {
 			continue
 		}
+		latest := f
+		if other := open[key.subject]; other != nil && outranks(other.problem, f.problem) {
+			latest = other
+		}
+		outlasted := latest.outlasts(f, delay)
 		if f.open {
 			f.discountRedeploy(services)
+			f.longest = max(f.longest, now.Sub(f.opened))
 		}
 		f.open = false
 		calm := flapWindow
 		if f.flapping {
 			calm = min(calm, 3*f.longestGap)
 		}
-		if now.Sub(f.seen) > max(calm, minCalm(delay)) {
+		if outlasted || now.Sub(f.seen) > max(calm, minCalm(delay)) {
 			delete(all, key)
 		}
 	}
@@ -101,14 +129,15 @@ func (f *flap) discountRedeploy(services serviceLookup) {
 		f.deployed[identity] = f.seen
 	}
 	if states == nil || len(f.deployed) > known {
-		f.outages, f.downtime, f.longestGap, f.began = 1, 0, 0, f.problem.Since
+		f.outages, f.downtime, f.longest, f.longestGap, f.began = 1, 0, 0, 0, f.problem.Since
 		// An instance that has been absent for a short time may only be restarting.
 		maps.DeleteFunc(f.deployed, func(_ string, last time.Time) bool { return f.seen.Sub(last) > time.Hour })
 	}
 }
 
-// holdOpen makes each flapping problem one open event, in its worst state.
-func (all flaps) holdOpen(events map[string]Event) {
+// holdOpen makes each flapping problem one open event, in its worst state. An outage that outlasts the flapping keeps
+// that event's ID, but is no longer marked as flapping.
+func (all flaps) holdOpen(events map[string]Event, delay time.Duration) {
 	for _, f := range all {
 		if !f.flapping {
 			continue
@@ -117,10 +146,13 @@ func (all flaps) holdOpen(events map[string]Event) {
 		if p.ID != f.id {
 			delete(events, p.ID)
 		}
-		p.ID, p.Since = f.id, f.began
-		p.Why = fmt.Sprintf("this has happened %d times; the last time, %s", f.outages, p.Why)
+		p.ID = f.id
+		lasts := f.outlasts(f, delay)
+		if !lasts {
+			p.Since, p.Why = f.began, fmt.Sprintf("this has happened %d times; the last time, %s", f.outages, p.Why)
+		}
 		if e := events[p.ID]; e.Event != Opened || !outranks(e.Problem, p) {
-			events[p.ID] = Event{Event: Opened, Problem: p, Flapping: true}
+			events[p.ID] = Event{Event: Opened, Problem: p, Flapping: !lasts, held: true}
 		}
 	}
 }

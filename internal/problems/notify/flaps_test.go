@@ -207,3 +207,61 @@ func TestFlapping_ForgetsReplacedInstances(t *testing.T) {
 		t.Errorf("%d instances are remembered", n)
 	}
 }
+
+func TestFlapping_GivesWayToAnOutageThatLasts(t *testing.T) {
+	for _, p := range []problems.Problem{shopDown, silent("c")} {
+		for _, newSender := range []bool{false, true} {
+			opened, closed := "a opened "+string(p.Kind), "a closed "+string(p.Kind)
+			simulate(t, func(d *datacenter) {
+				d.deployShop(1)
+				d.alternate(15, 10, opened, always(p))
+				d.hold(185, "")
+				if newSender {
+					d.start("a")
+				} else {
+					d.hold(55, "", p)
+				}
+				d.hold(35, opened, p)
+				testutil.Equal(t, d.agents["a"].Ledger()[p.ID].Flapping, false)
+				d.hold(3600, "", p)
+				d.hold(32, closed)
+			})
+		}
+	}
+}
+
+// The receiver then never hears of the flapping, and its notification is of an outage that is long over.
+func TestFlapping_BeginsWhileTheProblemIsOpen(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.deployShop(1)
+		d.hold(40, "a opened service-down", shopDown)
+		d.hold(10, "")
+		d.alternate(15, 10, "", always(shopDown))
+		d.hold(120, "a opened service-down", shopDown)
+	})
+}
+
+func TestFlapping_OfAWarningGivesWayToALastingOutage(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.deployShop(1)
+		d.alternate(15, 10, "a opened service-degraded", always(shopWorn))
+		d.hold(90, "a opened service-down", shopDown)
+		d.hold(32, "a closed service-down")
+	})
+}
+
+func TestFlapping_OfAHostThatGossipThenForgets(t *testing.T) {
+	simulate(t, func(d *datacenter) {
+		d.alternate(15, 10, "a opened host-silent", always(silent("c")))
+		d.hold(400, "a opened host-missing", problems.KindHostMissing.New(problems.Problem{Node: "c"}, "c"))
+	})
+}
+
+func TestFlapping_StandsInTitlesAndSummaries(t *testing.T) {
+	for _, flapping := range []bool{true, false} {
+		e := Event{Event: Opened, Problem: shopDown, Flapping: flapping}
+		for _, text := range []string{e.title(), summary{e}.details()} {
+			testutil.Equal(t, strings.Contains(text, shopDown.What+" (flapping)"), flapping)
+		}
+	}
+}

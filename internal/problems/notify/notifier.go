@@ -257,6 +257,9 @@ func says(last, e Event) bool {
 		returned := last.isGone() && !e.isGone()
 		return last.Event != Opened && !returned
 	}
+	if last.Flapping && !e.Flapping { // the outage lasts
+		return false
+	}
 	if last.Problem.Kind == problems.KindHostSilent && e.Problem.Kind == problems.KindHostMissing {
 		return last.Event == Opened // gossip has only forgotten the dead host
 	}
@@ -283,9 +286,13 @@ func (n *Notifier) differences(ctx context.Context, list []problems.Problem, sta
 	} else {
 		n.blind = now
 	}
-	n.flaps.holdOpen(events)
+	n.flaps.holdOpen(events, delay)
 	for id, last := range sent {
-		_, open := events[id]
+		held, open := events[id]
+		if held.Flapping && !last.Flapping && says(last, held) { // This is no news, but the end of the flapping will be.
+			last.Flapping, last.Time = true, last.Time.Add(time.Millisecond)
+			n.Merge(Ledger{id: last})
+		}
 		if open || !complete || !awaitsEnd(last) || larger.hide(last.Problem) {
 			continue
 		}
@@ -355,7 +362,7 @@ func (n *Notifier) wait(e Event, status hostStatus, delay time.Duration) time.Du
 	switch {
 	case p.Kind == problems.KindNoLeader:
 		return max(delay, minNoLeaderDelay)
-	case e.Flapping: // Its outages have added up to the delay.
+	case e.held: // Its outages have added up to the delay.
 		return 0
 	case e.Event == Opened:
 		return delay

@@ -29,7 +29,7 @@ const (
 
 // Values of Event.Event.
 const (
-	Opened = "opened" // also when an open problem changes its kind or severity
+	Opened = "opened" // also when an open problem changes its kind or severity, or lasts after it has flapped
 	Closed = "closed"
 )
 
@@ -38,10 +38,12 @@ type Event struct {
 	Event   string
 	Time    time.Time
 	Problem problems.Problem
-	// Flapping is set if the problem keeps coming back. It then closes only after a calm.
+	// Flapping is set if the problem keeps coming back. A calm closes it, and an outage that lasts opens it without the mark.
 	Flapping bool `json:",omitempty"`
 	// Gone has the host, or else the services, that a closed problem was about and that have not recovered.
 	Gone []string `json:",omitempty"`
+
+	held bool // by flaps.holdOpen
 }
 
 // message is an Event or a summary.
@@ -65,8 +67,16 @@ func (e *Event) state() string {
 
 func (e *Event) urgent() bool { return e.state() == problems.Critical }
 
+// what tells flapping from an outage that lasts, since a phone may show only the title.
+func (e *Event) what() string {
+	if e.Flapping {
+		return e.Problem.What + " (flapping)"
+	}
+	return e.Problem.What
+}
+
 func (e *Event) title() string {
-	what := e.Problem.What
+	what := e.what()
 	if e.isGone() { // the problem's host may be back without them
 		what = problems.Names(e.Gone) + " (" + what + ")"
 	}

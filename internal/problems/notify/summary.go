@@ -56,10 +56,10 @@ func (s summary) details() string {
 
 // summaryLine has a crash's command for its log, unless that would be cut.
 func (e *Event) summaryLine() string {
-	if line := withText(e.Problem.What, e.Problem.LogsCommand()); e.Event == Opened && len(line) <= summaryLineBytes {
+	if line := withText(e.what(), e.Problem.LogsCommand()); e.Event == Opened && len(line) <= summaryLineBytes {
 		return line
 	}
-	return e.Problem.What
+	return e.what()
 }
 
 // batches divides the changes into messages, in the order of their first changes.
