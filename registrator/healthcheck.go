@@ -6,6 +6,7 @@ import (
 
 	"berth"
 	"berth/internal/dockerapi"
+	"berth/internal/text/redact"
 	"berth/registrator/internal/engine"
 )
 
@@ -51,7 +52,8 @@ func (rec *record) updateHealth(c *engine.Container, now time.Time) {
 	if status == last {
 		return
 	}
-	output := c.State.HealthOutput[:min(len(c.State.HealthOutput), healthOutputBytes)]
+	output := redact.CheckOutput(c.State.HealthOutput)
+	output = output[:min(len(output), healthOutputBytes)]
 	stalled := last == healthy && strings.HasPrefix(output, dockerapi.HealthTimeout)
 	rec.health = health{Started: c.Started, Status: status, Output: output, Stalled: stalled}
 }

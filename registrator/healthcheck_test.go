@@ -74,6 +74,14 @@ func TestLiveRestore_KeepsTheHealthOfTheSameProcess(t *testing.T) {
 	}
 }
 
+func TestHealthcheck_OutputHasNoCredentialsOfURLs(t *testing.T) {
+	bubble(t, nil, nil, func(t *testing.T, h *harness) {
+		h.eng.SetHealth(h.web("web", "1", withHealthcheck), "unhealthy", "http://admin:PW@localhost/x?apikey=KEY: 503")
+		h.pass(time.Second)
+		h.want("failing", sid("web")+" critical/unhealthy: http://hidden@localhost/x?hidden: 503")
+	})
+}
+
 // Docker counts no failures of a "starting" container during its start period, and sends no event.
 func TestLiveRestore_FailuresCountInTheStartPeriod(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/text/redact"
 )
 
 // Result is the outcome of one run.
@@ -75,9 +76,30 @@ func NewRunners(cfg Config) *Runners {
 // New makes the runner of a check. A confined check was asked for by a container's label: it connects only to the address
 // in its definition, or with ForeignTargets also to other hosts.
 //
-// To add a type of check, write its runner in a file of this package and add a case here. Its fields and its name stand in
-// berth.CheckTarget and CheckTarget.Kind.
+// The output has no credentials of URLs, since everyone who reads the catalog or gets notifications can see it.
 func (r *Runners) New(def *berth.CheckDefinition, confined bool) (Runner, error) {
+	runner, err := r.ofKind(def, confined)
+	if err != nil || def.Kind() == berth.CheckAlias { // An alias repeats what the catalog has.
+		return runner, err
+	}
+	target := cmp.Or(def.GRPC, def.HTTP, def.TCP, def.UDP, def.H2PING, redact.FirstURL(def.ScriptArgs))
+	return redacting{runner, redact.Target(target)}, nil
+}
+
+type redacting struct {
+	Runner
+	hide func(output string) string
+}
+
+func (r redacting) Run(ctx context.Context) Result {
+	result := r.Runner.Run(ctx)
+	result.Output = r.hide(result.Output)
+	return result
+}
+
+// ofKind has a case for each type of check, whose runner is in a file of this package. Its fields and its name stand in
+// berth.CheckTarget and CheckTarget.Kind.
+func (r *Runners) ofKind(def *berth.CheckDefinition, confined bool) (Runner, error) {
 	outputMax := cmp.Or(def.OutputMaxSize, r.cfg.OutputMax)
 	scriptTimeout := cmp.Or(def.Timeout.D(), defaultScriptTimeout)
 	to := func(addr string, withTLS bool) endpoint { return r.endpoint(def, confined, addr, withTLS) }

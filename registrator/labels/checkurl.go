@@ -33,7 +33,7 @@ func (cb *checkBuilder) url(scheme, value string) (checkURL, why string) {
 	case err != nil, u.Scheme != "http" && u.Scheme != "https":
 		return "", "want a path such as /health, or an http or https URL"
 	case u.User != nil:
-		return "", "the catalog would show the URL's credentials; use CHECK_HEADER"
+		return "", "a label's URL takes no credentials; use CHECK_HEADER"
 	}
 	addr, why := cb.urlTarget(u)
 	if why == foreignTarget {

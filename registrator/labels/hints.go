@@ -86,7 +86,8 @@ func (s *settings) reject(field, value, why string) {
 	st := &list[max(0, slices.IndexFunc(list, func(st setting) bool { // else the value was expanded
 		return strings.TrimSpace(st.value) == strings.TrimSpace(value)
 	}))]
-	if strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || secrets.Likely(field, value) {
+	hasQuery := strings.HasPrefix(field, "check") && strings.Contains(value, "?")
+	if hasQuery || strings.HasSuffix(field, "header") || strings.HasSuffix(field, "body") || secrets.Likely(field, value) {
 		value = "..."
 	}
 	s.fail(st, why)

@@ -115,3 +115,10 @@ func TestRejectedValue_NamesItsOwnKey(t *testing.T) {
 		}
 	}
 }
+
+func TestRejectedValue_OfACheckShowsNoQuery(t *testing.T) {
+	got := fmt.Sprint(testReader(t, nil).read(parse(t, mapped+named+"label SERVICE_CHECK_HTTP=nas:80/x?apikey=letmein")).Dropped)
+	if !strings.HasPrefix(got, "[label SERVICE_CHECK_HTTP=...: ") || strings.Contains(got, "letmein") {
+		t.Errorf("got %s", got)
+	}
+}

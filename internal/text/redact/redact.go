@@ -1,4 +1,4 @@
-// Package redact hides credentials in what berth shows to others: the configuration, the log and errors.
+// Package redact hides credentials in what berth shows to others: the configuration, the log, errors and checks' output.
 // Options that are secrets as a whole have the tag secret instead.
 package redact
 
@@ -21,11 +21,13 @@ var urlInText = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"]*[^\s"\\]`)
 func URL(url string) string { return hideInURL(url, false) }
 
 // Text hides the userinfo and the query of each URL in a text. Paths stay, since most messages need them.
-func Text(text string) string {
-	if !strings.Contains(text, "://") {
+func Text(text string) string { return hideURLs(text, urlInText) }
+
+func hideURLs(text string, pattern *regexp.Regexp) string {
+	if !strings.Contains(text, "://") || !strings.ContainsAny(text, "@?#") {
 		return text
 	}
-	return urlInText.ReplaceAllStringFunc(text, func(url string) string { return hideInURL(url, true) })
+	return pattern.ReplaceAllStringFunc(text, func(url string) string { return hideInURL(url, true) })
 }
 
 func hideInURL(url string, keepPath bool) string {
@@ -115,11 +117,13 @@ func Output(text string, argv []string) string {
 	return hideAll(text, secrets)
 }
 
-func hideAll(text string, secrets []string) string {
+func hideAll(text string, secrets []string) string { return Text(hiding(secrets).Replace(text)) }
+
+func hiding(secrets []string) *strings.Replacer {
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may begin another
 	var pairs []string
 	for _, secret := range secrets {
 		pairs = append(pairs, secret, hidden)
 	}
-	return Text(strings.NewReplacer(pairs...).Replace(text))
+	return strings.NewReplacer(pairs...)
 }
