@@ -32,7 +32,8 @@ func (r *Result) addReaped(ctx context.Context, cluster Cluster) {
 		decided[strings.ToLower(s.Name)] = true
 	}
 	for _, e := range history { // the newest first
-		if e.Kind == berth.KindRegistered {
+		nodePasses := e.Service == "" && e.Status == berth.StatusPassing // a voter has kept its node
+		if e.Kind == berth.KindRegistered || nodePasses {
 			returned[strings.ToLower(e.Node)] = true
 		}
 		if e.Kind != berth.KindDeregistered || decided[strings.ToLower(e.Service)] {
