@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/proxied"
 	"berth/internal/signal"
 	"berth/store/state"
 )
@@ -53,7 +54,8 @@ func mayWithdraw(saved *state.Reader, d *state.Delta) bool {
 
 func mayServe(saved *state.Reader, node, id string) bool {
 	instance, checks := saved.InstanceChecks(node, id)
-	return instance != nil && !slices.ContainsFunc(checks, func(c *berth.Check) bool { return severityOf(c) == failed })
+	fails := slices.ContainsFunc(checks, func(c *berth.Check) bool { return severityOf(c) == failed })
+	return instance != nil && (!fails || proxied.StillRouted(&berth.HealthEntry{Service: instance, Checks: checks}))
 }
 
 // severity orders the results of a check by how few queries still get its instance.
@@ -62,7 +64,7 @@ type severity int
 const (
 	passing  severity = iota
 	warning           // served without only_passing
-	timedOut          // served with hold_last_healthy
+	timedOut          // or stopping: served with hold_last_healthy
 	failed
 )
 
@@ -72,7 +74,7 @@ func severityOf(c *berth.Check) severity {
 		return passing
 	case c.Status == berth.StatusWarning:
 		return warning
-	case c.TimedOut():
+	case c.TimedOut(), c.Output == berth.OutputStopping:
 		return timedOut
 	}
 	return failed
