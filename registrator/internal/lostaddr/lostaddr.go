@@ -19,6 +19,9 @@ func Output(lost netip.Addr, current string) string {
 	return fmt.Sprintf("%s%s and has %s: %s", problems.LostAddress, lost, current, remedy)
 }
 
+// behindNAT is the remedy for an address that is still right. The agent remembers it while it runs, and in docker.json.
+const behindNAT = ". If that address is now a NAT gateway's, remove the containers that use it, restart the agent, and create them again"
+
 // DialTimeout is longer than the 3 s in which the kernel finds that no neighbour has an address.
 const DialTimeout = 4 * time.Second
 
@@ -39,7 +42,7 @@ func Examine(sockets map[labels.Socket]bool, dial func(addr string) error, curre
 			if unserved(at.Port, dial(at.String())) {
 				mu.Lock()
 				defer mu.Unlock()
-				outputs[at] = Output(at.IP, current())
+				outputs[at] = Output(at.IP, current()) + behindNAT
 			}
 		})
 	}
