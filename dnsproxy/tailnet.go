@@ -17,31 +17,32 @@ var (
 )
 
 // behindTailscale reports whether tailscaled forwards to this server, which reads its upstreams from the file.
-func behindTailscale(file string) bool {
-	return file == hostdns.UpstreamsFile && tailscale.InFront(new(hostdns.Host))
+func behindTailscale(h *hostdns.Host, file string) bool {
+	return file == hostdns.UpstreamsFile && tailscale.InFront(h)
 }
 
 // tailnet caches what only Tailscale's CLI tells.
 type tailnet struct {
+	host       hostdns.Host // the zero value is this machine
 	extraNames []string
 	expires    time.Time
 }
 
 // links routes the tailnet's names to tailscaled, for the containers that query berth directly.
 func (t *tailnet) links(file string) []resolved.Link {
-	if !behindTailscale(file) {
+	if !behindTailscale(&t.host, file) {
 		t.expires = time.Time{}
 		return nil
 	}
 	if time.Now().After(t.expires) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		if names, ok := tailscale.ExtraNames(ctx, new(hostdns.Host)); ok {
+		if names, ok := tailscale.ExtraNames(ctx, &t.host); ok {
 			t.extraNames = names
 		}
 		t.expires = time.Now().Add(30 * time.Second)
 	}
-	domains := tailscale.Domains(new(hostdns.Host))
+	domains := tailscale.Domains(&t.host)
 	link := resolved.Link{Servers: []string{tailscaleServer}, Domains: domains, Names: t.extraNames}
 	if len(domains) > 0 { // without MagicDNS, tailscaled would send reverse names back
 		link.Subnets = []netip.Prefix{tailnetAddrs}
@@ -54,7 +55,7 @@ func (t *tailnet) links(file string) []resolved.Link {
 func withoutTailscale(file string, upstreams []string) []string {
 	others := slices.DeleteFunc(slices.Clone(upstreams), func(u string) bool {
 		at, err := netip.ParseAddrPort(u)
-		return err == nil && slices.Contains(hostdns.TailscaleResolvers, at.Addr()) && behindTailscale(file)
+		return err == nil && slices.Contains(hostdns.TailscaleResolvers, at.Addr()) && behindTailscale(new(hostdns.Host), file)
 	})
 	if len(others) == 0 && !new(hostdns.Host).TailscaleHasMovedResolvConf() {
 		return upstreams

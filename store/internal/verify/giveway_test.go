@@ -1,0 +1,54 @@
+package verify
+
+import (
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/signal"
+	"berth/internal/testkit/testutil"
+	"berth/store/internal/featuretest"
+)
+
+// committing are voters whose commit index is that of the first.
+type committing struct{ voters }
+
+func (c committing) CommitIndex() uint64 { return c.voters[0].Store.State().Index() }
+
+// frozen are voters whose commit index shows only the first comparison.
+type frozen struct {
+	voters
+	index uint64
+}
+
+func (f frozen) CommitIndex() uint64 { return f.index }
+
+func TestGiveWay_AnIdleLeaderStillFindsAMismatch(t *testing.T) {
+	testutil.Long(t)
+	for within, raftOf := range map[time.Duration]func(voters) Raft{
+		verifyEvery:              func(v voters) Raft { return committing{v} },
+		verifyEvery + verifyIdle: func(v voters) Raft { return frozen{v, committing{v}.CommitIndex() + 1} },
+	} {
+		featuretest.Run(t, featuretest.Options{Servers: 3}, func(t *testing.T, agents []*featuretest.Agent) {
+			checkpoints := make([]Checkpoints, len(agents))
+			for i, a := range agents {
+				a.Store.OnVerify = checkpoints[i].Mark
+				a.Mux.HandleFunc(PathDigest, checkpoints[i].ServeDigest)
+			}
+			a := agents[0]
+			v := New(Config{
+				Logger: a.Logger, Self: a.Self, Directory: a.Directory, RPC: a.RPC,
+				Raft: raftOf(agents), Store: voters(agents), Checkpoints: &checkpoints[0],
+			})
+			defer signal.Start(t.Context(), v.Run)()
+			time.Sleep(2 * verifyEvery)
+			testutil.Equal(t, a.Store.State().Index(), uint64(1))
+
+			for i, each := range agents {
+				each.Store.Register(t, a, berth.StatusPassing, []string{"web", "web", "db"}[i])
+			}
+			time.Sleep(within)
+			testutil.Equal(t, v.Problem().Why, "mismatch on n2")
+		})
+	}
+}
