@@ -56,6 +56,9 @@ func (p localPeer) renewSession(_ context.Context, id string) (*berth.Session, e
 		return nil, berth.ErrSessionNotFound
 	}
 	p.duties.Renew(x)
+	if !p.duties.MayConfirm(x.ID, p.raft.Verify) {
+		return nil, rpc.ErrRetry
+	}
 	return x, nil
 }
 
@@ -147,6 +150,10 @@ func (p localPeer) serveRenew(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	x, err := p.renewSession(r.Context(), r.URL.Query().Get("id"))
+	if errors.Is(err, rpc.ErrRetry) {
+		p.answerNotLeader(w)
+		return
+	}
 	if err != nil {
 		w.WriteHeader(http.StatusNotFound)
 		_, _ = io.WriteString(w, err.Error())

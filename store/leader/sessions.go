@@ -3,16 +3,18 @@ package leader
 import (
 	"container/heap"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/state"
 )
 
-// ttlGrace is how many TTLs a session lives after its last renewal.
+// ttlGrace is how many TTLs a session lives after its last renewal, unless it has leases.
 const ttlGrace = 2
 
 // minSweep is how many ended sessions are not worth a sweep.
@@ -22,10 +24,11 @@ const minSweep = 1024
 type sessions struct {
 	*Config
 	renewals *signal.Queue[deadline]
+	ending   atomic.Pointer[string] // the session for which a renewal may come too late
 
 	// Only expire uses the fields below.
 	cursor  state.SessionCursor
-	ends    map[string]time.Time // when each session with a TTL ends; those that have ended otherwise stay until sweep
+	ends    map[string]time.Time // when each session's TTL is over; those that have ended otherwise stay until sweep
 	queue   deadlines            // has each session of ends once; a renewal moves its end only in ends
 	sweepAt int                  // size of ends
 }
@@ -37,8 +40,17 @@ func newSessions(c *Config) sessions {
 // Renew starts a session's TTL again.
 func (l *Leader) Renew(x *berth.Session) {
 	if ttl, ok := sessionTTL(x); ok {
-		l.sessions.renewals.Put(deadline{x.ID, time.Now().Add(ttlGrace * ttl)})
+		l.sessions.renewals.Put(deadline{x.ID, time.Now().Add(ttl)})
 	}
+}
+
+// MayConfirm reports whether a renewal that Renew has just got may be confirmed. No lock delay follows a lease, so its
+// renewal counts only if this server still leads, and is not ending the session at this moment.
+func (l *Leader) MayConfirm(id string, verifyLeadership func() error) bool {
+	if ending := l.sessions.ending.Load(); ending != nil && *ending == id {
+		return false
+	}
+	return len(l.sessions.leases(id)) == 0 || verifyLeadership() == nil
 }
 
 func sessionTTL(x *berth.Session) (time.Duration, bool) {
@@ -81,7 +93,7 @@ func (d *sessions) track(st *state.Store) <-chan struct{} {
 	for _, x := range added {
 		_, known := d.ends[x.ID]
 		if ttl, ok := sessionTTL(x); ok && !known {
-			d.schedule(x.ID, now.Add(ttlGrace*ttl))
+			d.schedule(x.ID, now.Add(ttl))
 		}
 	}
 	if len(d.ends) >= d.sweepAt {
@@ -128,10 +140,13 @@ func (d *sessions) renew() {
 func (d *sessions) destroyOverdue(ctx context.Context, destroy func(ctx context.Context, id string) error) {
 	pause := backoff.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	due := time.Now()
-	for d.renew(); len(d.queue) > 0 && !d.queue[0].end.After(due); d.renew() {
+	defer d.ending.Store(nil)
+	for d.renew(); len(d.queue) > 0 && !d.queue[0].end.After(due); {
 		id := heap.Pop(&d.queue).(deadline).id
-		if end := d.ends[id]; end.After(due) {
-			d.schedule(id, end)
+		d.ending.Store(&id)
+		d.renew()
+		if next := d.nextLook(id, due); next.After(due) {
+			heap.Push(&d.queue, deadline{id, next})
 			continue
 		}
 		if err := destroy(ctx, id); err != nil {
@@ -139,16 +154,43 @@ func (d *sessions) destroyOverdue(ctx context.Context, destroy func(ctx context.
 				return
 			}
 			d.Log.Warn("destroy expired session, will try again", "session", id, "err", err)
-			d.schedule(id, time.Now().Add(pause.Next()))
+			heap.Push(&d.queue, deadline{id, time.Now().Add(pause.Next())})
 			continue
 		}
 		delete(d.ends, id)
 	}
 }
 
+// leases returns the keys in which a session has its apitypes.LeaseNote. Their holder has stopped one TTL after the last
+// renewal, so they need neither ttlGrace nor a lock delay.
+func (d *sessions) leases(id string) (keys []*berth.KVEntry) {
+	for key := range d.State().Read().KVHeldBy(id) {
+		if noted, _ := apitypes.ReadLeaseNote(key.Value); noted == key.Session {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// nextLook returns the end of a session's TTL, and from then on the end of the session.
+func (d *sessions) nextLook(id string, now time.Time) time.Time {
+	_, x := d.State().Read().Session(nil, id)
+	if x == nil || d.ends[id].After(now) || len(d.leases(id)) > 0 {
+		return d.ends[id]
+	}
+	ttl, _ := sessionTTL(x)
+	return d.ends[id].Add((ttlGrace - 1) * ttl)
+}
+
 func (d *sessions) destroy(ctx context.Context, id string) error {
 	if !d.exists(id) {
 		return nil
+	}
+	for _, key := range d.leases(id) { // A deletion starts no lock delay.
+		op := berth.KVOp{Verb: berth.KVDeleteCAS, Entry: berth.KVEntry{Key: key.Key, ModifyIndex: key.ModifyIndex}}
+		if _, err := d.Propose(ctx, &command.KV{Op: op}); err != nil {
+			return err
+		}
 	}
 	_, err := d.Propose(ctx, &command.Session{Verb: command.VerbDestroy, Session: berth.Session{ID: id}})
 	if err == nil {

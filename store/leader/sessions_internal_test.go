@@ -33,7 +33,11 @@ func newSessionLog(t *testing.T, writeTakes time.Duration) *sessionLog {
 		Propose: func(_ context.Context, c command.Command) (command.Result, error) {
 			l.proposals.Add(1)
 			time.Sleep(writeTakes)
-			l.destroy(c.(*command.Session).Session.ID)
+			if kv, ok := c.(*command.KV); ok {
+				l.change(kv.Op)
+			} else {
+				l.destroy(c.(*command.Session).Session.ID)
+			}
 			return command.Result{}, nil
 		},
 	})
@@ -67,6 +71,13 @@ func (l *sessionLog) create(id, ttl string) *berth.Session {
 
 func (l *sessionLog) destroy(id string) {
 	l.write(l.state.Load(), func(tx *state.Tx, idx uint64) { tx.SessionDestroy(idx, 0, id) })
+}
+
+func (l *sessionLog) change(op berth.KVOp) {
+	l.write(l.state.Load(), func(tx *state.Tx, idx uint64) {
+		_, err := tx.KV(idx, 0, op)
+		testutil.NoError(l.t, err)
+	})
 }
 
 // lead runs the leader loop until the test ends.

@@ -106,6 +106,11 @@ func (r *Reader) KVDeleted(k string, below bool) uint64 {
 	}
 }
 
+// KVHeldBy returns the keys that a session has acquired.
+func (r *Reader) KVHeldBy(session string) iter.Seq[*berth.KVEntry] {
+	return each[berth.KVEntry](r.db, nil, kvBySession, joinKey(fold(session)))
+}
+
 // LockDelay is the time, in Unix nanoseconds, until which a key cannot be locked; 0 when it can be.
 func (r *Reader) LockDelay(k string) int64 {
 	if d := get[LockDelay](r.db, nil, tableLockDelays, kvKey(k)); d != nil {

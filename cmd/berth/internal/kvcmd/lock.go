@@ -21,7 +21,8 @@ var lockSpecs = []cli.Spec{{
 	Help: "The lock is below PREFIX in the key/value store. When it is lost, or cannot be renewed\n" +
 		"for 9 s, the command and its children get SIGTERM, and SIGKILL 5 s later. So by default\n" +
 		"a holder rides out an outage of 7 s. With -monitor-retry N, it rides out N seconds,\n" +
-		"and the successor of a dead holder waits three to four times as long.",
+		"and the successor of a dead holder starts within N + 20 s. A container outlives a killed\n" +
+		"`docker run`, so stop it in a trap (docs/reference/locks.md#run-a-container).",
 	New: func() cli.Action { return new(lockCommand) },
 }}
 
@@ -86,7 +87,7 @@ func (c *lockCommand) config(e *cli.Env, args []string) kvlock.Config {
 	}
 	if most := cfg.MaxRetries(); c.retry > most {
 		e.Errorf("Warning: -monitor-retry counts as %d, since a session lasts a day at most. "+
-			"If this holder dies, the next one waits four days; fewer retries shorten that (docs/reference/locks.md)", most)
+			"If this holder dies, the next one waits a day; fewer retries shorten that (docs/reference/locks.md)", most)
 	}
 	return cfg
 }

@@ -4,8 +4,11 @@
 // sends a renewal of its session, and counts only if a consistent read afterwards shows that it still has the lock. The
 // renewal alone proves too little, because a deposed leader may have answered it.
 //
-// The session does not expire within the lease. It can still be ended, as when gossip marks its node failed. Its lock delay
-// then keeps successors out for the length of a lease. Servers cap that delay, so claim adds the rest of a longer lease.
+// The session does not expire within the lease. With Config.Retries, the holder's key has an apitypes.LeaseNote, and the
+// leader frees that key one lease after the last renewal. Safety does not depend on that: other servers only take longer.
+//
+// The session can still be ended early, as when its node leaves. Its lock delay then keeps successors out for the length
+// of a lease. Servers cap that delay, so claim adds the rest of a longer lease.
 package kvlock
 
 import (
@@ -116,9 +119,9 @@ func (l *Lock) createSession(ctx context.Context) error {
 	lease := l.cfg.lease()
 	o := client.SessionOptions{Name: l.cfg.Name, TTL: lease.String(), LockDelay: min(lease, maxDelay).String()}
 	if l.cfg.Limit > 1 && lease <= maxDelay {
-		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind, unless that has a note
+		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind, unless claim needs its note
 	}
-	if l.cfg.Limit > 1 || lease > minLease {
+	if l.cfg.Limit > 1 || l.cfg.Retries != nil {
 		o.NodeChecks = []string{} // gossip must not cut retries short, or free a slot, which other programs take without delay
 	}
 	id, err := l.cfg.Agent.Session().Create(ctx, o)

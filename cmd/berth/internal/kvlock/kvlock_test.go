@@ -249,15 +249,17 @@ func TestLongLease_IsNeverEndless(t *testing.T) {
 }
 
 func TestLongLease_OutlastsTheHostThatBlocksTheKey(t *testing.T) {
-	eachKind(t, "", func(c *contest) {
-		holder, blocker := c.start("a", new(110)), c.start("b", nil)
-		holder.agent(hangs)
-		c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "a"}})
-		time.Sleep(66 * time.Second)
-		blocker.stop()
-		c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "b"}})
-		c.after(66*time.Second, c.start("c", nil), "holds")
-	})
+	for within, retries := range map[time.Duration]int{66: 110, 380: 300} {
+		eachKind(t, fmt.Sprint(retries), func(c *contest) {
+			holder, blocker := c.start("a", &retries), c.start("b", nil)
+			holder.agent(hangs)
+			c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "a"}})
+			time.Sleep(66 * time.Second)
+			blocker.stop()
+			c.catalog(berth.CatalogOp{Deregister: &berth.Deregistration{Node: "b"}})
+			c.after(within*time.Second, c.start("c", nil), "holds")
+		})
+	}
 }
 
 func TestHolder_KnowsOfARefusedRelease(t *testing.T) {

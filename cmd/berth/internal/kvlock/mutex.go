@@ -43,7 +43,9 @@ func (m mutex) release(ctx context.Context, session string) error {
 	if len(entries) == 0 || entries[0].Session != "" {
 		return err
 	}
-	if noted, _ := readNote(entries[0].Value); noted == session || released && noted == "" {
+	noted, _ := apitypes.ReadLeaseNote(entries[0].Value)
+	justReleased := released && noted == ""
+	if noted == session || justReleased {
 		_, err = m.kv.Delete(ctx, m.key, client.DeleteOptions{CAS: &entries[0].ModifyIndex})
 	}
 	return err

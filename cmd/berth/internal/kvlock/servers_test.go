@@ -17,7 +17,7 @@ import (
 )
 
 // servers has the real state machine behind the requests of a lock. It expires a session at the earliest time that the
-// API allows, after one TTL.
+// API allows, after one TTL, and frees the keys of its lease.
 type servers struct {
 	mu      sync.Mutex
 	state   *state.Store
@@ -94,9 +94,20 @@ func (s *servers) renew(id string) bool {
 		timer.Stop()
 	}
 	if ttl, _ := time.ParseDuration(x.TTL); ttl > 0 {
-		s.timers[id] = time.AfterFunc(ttl, func() { s.destroy(id) })
+		s.timers[id] = time.AfterFunc(ttl, func() { s.expire(id) })
 	}
 	return true
+}
+
+func (s *servers) expire(id string) {
+	s.write(func(tx *state.Tx, now int64) {
+		for key := range s.state.Read().KVHeldBy(id) {
+			if noted, _ := apitypes.ReadLeaseNote(key.Value); noted == id {
+				_, _ = tx.KV(s.index, now, berth.KVOp{Verb: berth.KVDelete, Entry: *key})
+			}
+		}
+		tx.SessionDestroy(s.index, now, id)
+	})
 }
 
 func (s *servers) destroy(id string) {
