@@ -113,6 +113,15 @@ func TestSession_Create(t *testing.T) {
 	client.want("PUT", "/v1/session/create?dc=dc2", "", 500, "cross datacenter lock must be created at server agent")
 }
 
+func TestSession_LeaseReplacesTheBodysLifetime(t *testing.T) {
+	h := newHarness(t)
+	h.want("PUT", "/v1/session/create?lease=90s", `{"TTL":"30s","Behavior":"delete"}`, 200, "ID")
+	for _, field := range []string{`"TTL":"90s"`, `"Behavior":"release"`, `"NodeChecks":[]`} {
+		h.want("GET", "/v1/session/list", "", 200, field)
+	}
+	h.want("PUT", "/v1/session/create?lease=soon", "", 500, "Session TTL 'soon' invalid")
+}
+
 // A chunked body counts like any other.
 func TestSession_CreateReadsChunkedBodies(t *testing.T) {
 	h := newHarness(t)

@@ -56,7 +56,7 @@ func (p localPeer) renewSession(_ context.Context, id string) (*berth.Session, e
 		return nil, berth.ErrSessionNotFound
 	}
 	p.duties.Renew(x)
-	if !p.duties.MayConfirm(x.ID, p.raft.Verify) {
+	if !p.duties.MayConfirm(x, p.raft.Verify) {
 		return nil, rpc.ErrRetry
 	}
 	return x, nil

@@ -12,7 +12,7 @@ const (
 )
 
 // LeaseNote is the value of a key whose holder promises to stop its work within a lease of the session's last renewal.
-// The session's TTL is at least that lease.
+// If the session's TTL is at least that lease, the leader ends it after one TTL, and deletes the key.
 func LeaseNote(session string, lease time.Duration) []byte {
 	return fmt.Appendf(nil, leaseNote, session, lease)
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"berth/internal/apitypes"
 )
@@ -21,11 +22,18 @@ type SessionOptions struct {
 	TTL        string
 	LockDelay  string   `json:",omitempty"`
 	NodeChecks []string `json:",omitzero"` // nil: serfHealth; empty: none
+
+	// Lease replaces TTL, NodeChecks and Behavior if the leader ends leases; see apitypes.LeaseNote. Others ignore it.
+	Lease string `json:"-"`
 }
 
 // Create begins a session on the agent's node, and returns its ID.
 func (s Session) Create(ctx context.Context, o SessionOptions) (string, error) {
-	created, err := call[apitypes.Created](ctx, s.c, http.MethodPut, "/v1/session/create", nil, o)
+	q := url.Values{}
+	if o.Lease != "" {
+		q.Set("lease", o.Lease)
+	}
+	created, err := call[apitypes.Created](ctx, s.c, http.MethodPut, "/v1/session/create", q, o)
 	return created.ID, err
 }
 

@@ -46,11 +46,11 @@ func (l *Leader) Renew(x *berth.Session) {
 
 // MayConfirm reports whether a renewal that Renew has just got may be confirmed. No lock delay follows a lease, so its
 // renewal counts only if this server still leads, and is not ending the session at this moment.
-func (l *Leader) MayConfirm(id string, verifyLeadership func() error) bool {
-	if ending := l.sessions.ending.Load(); ending != nil && *ending == id {
+func (l *Leader) MayConfirm(x *berth.Session, verifyLeadership func() error) bool {
+	if ending := l.sessions.ending.Load(); ending != nil && *ending == x.ID {
 		return false
 	}
-	return len(l.sessions.leases(id)) == 0 || verifyLeadership() == nil
+	return len(l.sessions.leases(x)) == 0 || verifyLeadership() == nil
 }
 
 func sessionTTL(x *berth.Session) (time.Duration, bool) {
@@ -163,9 +163,10 @@ func (d *sessions) destroyOverdue(ctx context.Context, destroy func(ctx context.
 
 // leases returns the keys in which a session has its apitypes.LeaseNote. Their holder has stopped one TTL after the last
 // renewal, so they need neither ttlGrace nor a lock delay.
-func (d *sessions) leases(id string) (keys []*berth.KVEntry) {
-	for key := range d.State().Read().KVHeldBy(id) {
-		if noted, _ := apitypes.ReadLeaseNote(key.Value); noted == key.Session {
+func (d *sessions) leases(x *berth.Session) (keys []*berth.KVEntry) {
+	ttl, _ := sessionTTL(x)
+	for key := range d.State().Read().KVHeldBy(x.ID) {
+		if noted, lease := apitypes.ReadLeaseNote(key.Value); noted == key.Session && lease <= ttl {
 			keys = append(keys, key)
 		}
 	}
@@ -175,7 +176,7 @@ func (d *sessions) leases(id string) (keys []*berth.KVEntry) {
 // nextLook returns the end of a session's TTL, and from then on the end of the session.
 func (d *sessions) nextLook(id string, now time.Time) time.Time {
 	_, x := d.State().Read().Session(nil, id)
-	if x == nil || d.ends[id].After(now) || len(d.leases(id)) > 0 {
+	if x == nil || d.ends[id].After(now) || len(d.leases(x)) > 0 {
 		return d.ends[id]
 	}
 	ttl, _ := sessionTTL(x)
@@ -183,10 +184,11 @@ func (d *sessions) nextLook(id string, now time.Time) time.Time {
 }
 
 func (d *sessions) destroy(ctx context.Context, id string) error {
-	if !d.exists(id) {
+	_, x := d.State().Read().Session(nil, id)
+	if x == nil {
 		return nil
 	}
-	for _, key := range d.leases(id) { // A deletion starts no lock delay.
+	for _, key := range d.leases(x) { // A deletion starts no lock delay.
 		op := berth.KVOp{Verb: berth.KVDeleteCAS, Entry: berth.KVEntry{Key: key.Key, ModifyIndex: key.ModifyIndex}}
 		if _, err := d.Propose(ctx, &command.KV{Op: op}); err != nil {
 			return err

@@ -40,6 +40,7 @@ func TestLock_HasOneHolderBesideRelease060(t *testing.T) {
 		retries int // above 52, the lease outlasts a lock delay
 		happens func(c *Cluster, h *host)
 	}{
+		{"cut off", 3, func(c *Cluster, h *host) { c.unplug([]*host{h}) }},
 		{"cut off", 10, func(c *Cluster, h *host) { c.unplug([]*host{h}) }},
 		{"cut off", 60, func(c *Cluster, h *host) { c.unplug([]*host{h}) }},
 		{"left", 70, func(_ *Cluster, h *host) { h.Stop() }},

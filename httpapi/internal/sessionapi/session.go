@@ -67,6 +67,9 @@ func (h *Handlers) Create(c *web.Call) (any, error) {
 	if s.NodeChecks == nil {
 		s.NodeChecks = []string{berth.NodeHealthCheckID}
 	}
+	if lease := c.Form.Get("lease"); lease != "" { // The body is then for leaders that do not end leases.
+		s.TTL, s.NodeChecks, s.Behavior = lease, []string{}, berth.SessionRelease
+	}
 	if err := c.May(acl.Session, acl.Write, s.Node); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"berth"
 	"berth/internal/apitypes"
 	"berth/internal/client"
 )
@@ -28,11 +29,12 @@ func (c Config) claim(ctx context.Context, key string, flags uint64, session str
 }
 
 // block holds a key with a lease that nobody renews. So the servers keep the time, even if this contender gives up.
+// Servers that do not end leases get its last minute as a lock delay, and delete its note.
 func (c Config) block(ctx context.Context, key string, flags uint64, rest time.Duration) error {
-	ttl := max(rest, min(c.lease(), maxDelay)) // session_ttl_min may refuse less
+	ttl := max(rest-maxDelay, min(c.lease(), maxDelay)) // session_ttl_min may refuse less
 	session, err := c.Agent.Session().Create(ctx, client.SessionOptions{
 		Name: "berth lock: the rest of a former holder's lease", TTL: ttl.String(), LockDelay: min(rest, maxDelay).String(),
-		NodeChecks: []string{},
+		Behavior: berth.SessionDelete, NodeChecks: []string{}, Lease: max(rest, ttl).String(),
 	})
 	if err != nil {
 		return err

@@ -121,8 +121,10 @@ func (l *Lock) createSession(ctx context.Context) error {
 	if l.cfg.Limit > 1 && lease <= maxDelay {
 		o.Behavior = berth.SessionDelete // a contender that is killed leaves no key behind, unless claim needs its note
 	}
-	if l.cfg.Limit > 1 || l.cfg.Retries != nil {
+	if l.cfg.Limit > 1 || lease > minLease {
 		o.NodeChecks = []string{} // gossip must not cut retries short, or free a slot, which other programs take without delay
+	} else if l.cfg.Retries != nil {
+		o.Lease = o.TTL // it is over before gossip and the lock delay would be
 	}
 	id, err := l.cfg.Agent.Session().Create(ctx, o)
 	if err != nil {

@@ -189,6 +189,25 @@ func TestLock_PassesOnOneLockDelayAfterItsHostHasFailed(t *testing.T) {
 	})
 }
 
+// The limits are the waits of 0.6.0's own contenders.
+func TestSuccessor_WaitsNoLongerThanBeforeUnderAnOlderLeader(t *testing.T) {
+	for retries, within := range map[int]time.Duration{3: 20, 60: 330, 1000: 3920} {
+		eachKind(t, fmt.Sprint(retries), func(c *contest) {
+			c.mu.Lock()
+			c.older = true
+			c.mu.Unlock()
+			holder, waiter := c.start("a", &retries), c.start("b", &retries)
+			holder.agent(hangs)
+			c.setHealth("a", berth.StatusCritical)
+			within := within
+			if c.limit > 1 { // gossip frees no slot
+				within = max(within, 50)
+			}
+			c.after(within*time.Second, waiter, "holds")
+		})
+	}
+}
+
 func TestHolder_RidesOutARestart(t *testing.T) {
 	for name, outage := range outages {
 		eachKind(t, name, func(c *contest) {
@@ -216,7 +235,7 @@ func TestHolder_RetriesAsOftenAsAsked(t *testing.T) {
 }
 
 func TestHolder_RidesOutItsRetriesWhileItsHostIsFailed(t *testing.T) {
-	for _, retries := range []int{8, 30, 120, 86392, 86393, math.MaxInt} {
+	for _, retries := range []int{6, 8, 30, 120, 86392, 86393, math.MaxInt} {
 		eachKind(t, fmt.Sprint(retries), func(c *contest) {
 			holder, waiter := c.start("a", &retries), c.start("b", nil)
 			holder.agent(hangs)

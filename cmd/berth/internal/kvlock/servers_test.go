@@ -24,6 +24,7 @@ type servers struct {
 	index   uint64
 	timers  map[string]*time.Timer
 	changed signal.Broadcast
+	older   bool // as 0.6.0: a session lives for two TTLs, and there are no leases
 }
 
 func (s *servers) write(f func(tx *state.Tx, now int64)) {
@@ -73,6 +74,9 @@ func (s *servers) create(node string, r *http.Request) (_ any, err error) {
 	if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
 		return nil, err
 	}
+	if lease := r.URL.Query().Get("lease"); lease != "" && !s.older {
+		asked.TTL, asked.NodeChecks, asked.Behavior = lease, nil, berth.SessionRelease
+	}
 	if ttl, _ := time.ParseDuration(asked.TTL); ttl != 0 && (ttl < 10*time.Second || ttl > 24*time.Hour) {
 		return nil, fmt.Errorf("invalid TTL %v", ttl)
 	}
@@ -93,16 +97,18 @@ func (s *servers) renew(id string) bool {
 	if timer := s.timers[id]; timer != nil {
 		timer.Stop()
 	}
-	if ttl, _ := time.ParseDuration(x.TTL); ttl > 0 {
-		s.timers[id] = time.AfterFunc(ttl, func() { s.expire(id) })
+	if ttl, _ := time.ParseDuration(x.TTL); s.older {
+		s.timers[id] = time.AfterFunc(2*ttl, func() { s.destroy(id) })
+	} else {
+		s.timers[id] = time.AfterFunc(ttl, func() { s.expire(id, ttl) })
 	}
 	return true
 }
 
-func (s *servers) expire(id string) {
+func (s *servers) expire(id string, ttl time.Duration) {
 	s.write(func(tx *state.Tx, now int64) {
 		for key := range s.state.Read().KVHeldBy(id) {
-			if noted, _ := apitypes.ReadLeaseNote(key.Value); noted == id {
+			if noted, lease := apitypes.ReadLeaseNote(key.Value); noted == id && lease <= ttl {
 				_, _ = tx.KV(s.index, now, berth.KVOp{Verb: berth.KVDelete, Entry: *key})
 			}
 		}
