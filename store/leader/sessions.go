@@ -50,7 +50,8 @@ func (l *Leader) MayConfirm(x *berth.Session, verifyLeadership func() error) boo
 	if ending := l.sessions.ending.Load(); ending != nil && *ending == x.ID {
 		return false
 	}
-	return len(l.sessions.leases(x)) == 0 || verifyLeadership() == nil
+	mayBeginLease := len(x.NodeChecks) == 0 // A lease counts from the renewal before its key is acquired.
+	return (!mayBeginLease && len(l.sessions.leases(x)) == 0) || verifyLeadership() == nil
 }
 
 func sessionTTL(x *berth.Session) (time.Duration, bool) {
