@@ -78,7 +78,7 @@ func TestHealthcheck_OutputHasNoCredentialsOfURLs(t *testing.T) {
 	bubble(t, nil, nil, func(t *testing.T, h *harness) {
 		h.eng.SetHealth(h.web("web", "1", withHealthcheck), "unhealthy", "http://admin:PW@localhost/x?apikey=KEY: 503")
 		h.pass(time.Second)
-		h.want("failing", sid("web")+" critical/unhealthy: http://hidden@localhost/x?hidden: 503")
+		h.want("failing", sid("web")+" critical/unhealthy: http://hidden@localhost/x?apikey=hidden: 503")
 	})
 }
 

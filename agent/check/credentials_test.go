@@ -48,9 +48,12 @@ func TestOutput_HasNoCredentials(t *testing.T) {
 			t.Errorf("got %q, want %q and no secret", r.Output, want)
 		}
 	}
-	for _, invalid := range []string{"http://admin:SECRET/1@db", "http://admin:SECRET 1@db", "db/?apikey=SECRET"} {
+	for invalid, want := range map[string]string{
+		"http://admin:SECRET/1@db": "encoded", "http://admin:SECRET 1@db": "encoded", "db/?apikey=SECRET": "write http://",
+		"http://db:80a/": "invalid port",
+	} {
 		_, err := NewRunners(Config{}).New(&berth.CheckDefinition{CheckTarget: berth.CheckTarget{HTTP: invalid}}, false)
-		if err == nil || strings.Contains(err.Error(), "SECRET") {
+		if err == nil || strings.Contains(err.Error(), "SECRET") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v", invalid, err)
 		}
 	}

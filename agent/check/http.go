@@ -38,9 +38,12 @@ func (r *Runners) transport(def *berth.CheckDefinition, dialer *net.Dialer) *htt
 
 func (r *Runners) newHTTP(def *berth.CheckDefinition, confined bool, outputMax int) (Runner, error) {
 	u, err := url.ParseRequestURI(def.HTTP)
-	if err != nil || (u.Scheme != "http" && u.Scheme != "https") { // The error would quote a password.
-		return nil, fmt.Errorf("check %q: HTTP is not a URL: write http://HOST:PORT/PATH with special characters %%-encoded, "+
-			"or /PATH in the check of a service with a port", def.ID)
+	const remedy = "write http://HOST:PORT/PATH with special characters %-encoded, or /PATH in the check of a service with a port"
+	if err != nil && !strings.ContainsAny(def.HTTP, "@?") { // Otherwise the error would quote a password.
+		return nil, fmt.Errorf("check %q: HTTP is not a URL: %w; %s", def.ID, err, remedy)
+	}
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
+		return nil, fmt.Errorf("check %q: HTTP is not a URL: %s", def.ID, remedy)
 	}
 	c := &http.Client{Transport: r.transport(def, r.dialer(def, confined, u.Host)), Timeout: cmp.Or(def.Timeout.D(), defaultTimeout)}
 	if def.DisableRedirects {

@@ -21,13 +21,11 @@ var urlInText = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"]*[^\s"\\]`)
 func URL(url string) string { return hideInURL(url, false) }
 
 // Text hides the userinfo and the query of each URL in a text. Paths stay, since most messages need them.
-func Text(text string) string { return hideURLs(text, urlInText) }
-
-func hideURLs(text string, pattern *regexp.Regexp) string {
-	if !strings.Contains(text, "://") || !strings.ContainsAny(text, "@?#") {
+func Text(text string) string {
+	if !strings.Contains(text, "://") {
 		return text
 	}
-	return pattern.ReplaceAllStringFunc(text, func(url string) string { return hideInURL(url, true) })
+	return urlInText.ReplaceAllStringFunc(text, func(url string) string { return hideInURL(url, true) })
 }
 
 func hideInURL(url string, keepPath bool) string {

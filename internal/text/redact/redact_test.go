@@ -72,10 +72,3 @@ func TestConfig_CoversOptionsThatItDoesNotKnow(t *testing.T) {
 	})
 	testutil.Equal(t, live, given())
 }
-
-// Only a check's output is taken for HTML.
-func TestText_HidesAQueryWithAngleBrackets(t *testing.T) {
-	for _, query := range []string{"key=<s3cret>", "q=a>1&key=s3cret"} {
-		testutil.Equal(t, redact.Text("get http://host/?"+query+" failed"), "get http://host/?hidden failed")
-	}
-}

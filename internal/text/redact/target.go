@@ -8,9 +8,17 @@ import (
 	"strings"
 )
 
+const (
+	slashes = `(://|:\\/\\/)` // JSON may escape them
+	// password may have any character, but does not begin like a port, and does not go on into a query with an address.
+	password = `(\d*|([^\d\s"]|\d+[^\d\s"'/\\<?])[^\s"@]*)(@[^\s"=]*)?`
+)
+
 var (
-	// urlInOutput is urlInText up to an HTML tag, and without a final colon. A password may have angle brackets.
-	urlInOutput = regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://([^\s"]*@)?[^\s"<>]*[^\s"<>\\:]`)
+	// userinfoInOutput takes no path or markup that an address with @ follows.
+	userinfoInOutput = regexp.MustCompile(slashes + `[^\s"'/:<>?\[]*(:` + password + `)?@`)
+	// queryInOutput ends at a closing quote or an HTML tag, and before a final colon.
+	queryInOutput = regexp.MustCompile(slashes + `[^\s"'<>?]*\?([^\s"'<>]|'[\w&%])*[^\s"'<>\\:]`)
 	// userinfo allows for a target without a scheme, and for a password with a slash.
 	userinfo = regexp.MustCompile(`^(\w+://)?([^/?]+|[^?]+)@`)
 	// queryValue takes a parameter without a value for a value, which may end in the padding of Base64.
@@ -21,11 +29,22 @@ var (
 
 // FirstURL returns the first URL in a command, or "".
 func FirstURL(argv []string) string {
-	return strings.TrimRight(urlInOutput.FindString(strings.Join(argv, " ")), "';)")
+	return strings.TrimRight(urlInText.FindString(strings.Join(argv, " ")), "';)")
 }
 
-// CheckOutput is Text for the output of a health check, which may be a web page.
-func CheckOutput(output string) string { return hideURLs(output, urlInOutput) }
+// CheckOutput hides the userinfo and the query's values of each URL in a health check's output. That may be a web page
+// or JSON without spaces, of which Text would hide too much.
+func CheckOutput(output string) string {
+	if !strings.ContainsAny(output, "@?") {
+		return output
+	}
+	return queryInOutput.ReplaceAllStringFunc(userinfoInOutput.ReplaceAllString(output, "${1}"+hidden+"@"), hideValues)
+}
+
+func hideValues(url string) string {
+	address, _, _ := strings.Cut(url, "?")
+	return address + queryValue.ReplaceAllString(url[len(address):], "${1}"+hidden)
+}
 
 // Target returns a function like CheckOutput for one health check. target is the check's URL or address, and is shown
 // without its userinfo and its query's values. Where a response or an error repeats a parameter, that is hidden too. A
@@ -41,8 +60,8 @@ func Target(target string) func(output string) string {
 	onlyInPath := err == nil && u.Host != "" && u.User == nil
 	if m := userinfo.FindStringSubmatch(address); m != nil && !onlyInPath {
 		plain, _ := url.PathUnescape(m[2])
-		password := plain[strings.Index(plain, ":")+1:] // or else a token
-		secrets = []string{m[2], password, base64.StdEncoding.EncodeToString([]byte(plain))}
+		secret := plain[strings.Index(plain, ":")+1:] // or else a token
+		secrets = []string{m[2], secret, base64.StdEncoding.EncodeToString([]byte(plain))}
 		address = m[1] + hidden + "@" + address[len(m[0]):]
 	}
 	for _, m := range queryValue.FindAllStringSubmatch(query, -1) {
@@ -52,7 +71,7 @@ func Target(target string) func(output string) string {
 		}
 	}
 	withoutSecrets := hiding(slices.DeleteFunc(secrets, harmless.MatchString))
-	shown := address + queryValue.ReplaceAllString(query, "${1}"+hidden)
+	shown := hideValues(address + query)
 	return func(output string) string {
 		parts := strings.Split(output, target)
 		for i := range parts {

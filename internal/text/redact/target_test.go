@@ -1,6 +1,7 @@
 package redact_test
 
 import (
+	"net/url"
 	"strings"
 	"testing"
 
@@ -33,10 +34,36 @@ func TestTarget_HidesWhatAResponseRepeats(t *testing.T) {
 		`S3cr/t, Ab+/c9 and Ab+\/c9 are wrong`:          "hidden, hidden and hidden are wrong",
 		"Authorization: Basic bW9uaXRvcmluZzpTM2NyL3Q=": "Authorization: Basic hidden",
 		"see postgres://me:o<ther@db/shop: down":        "see postgres://hidden@db/shop: down",
-		"<a href=http://h/?id=7>db</a>:down":            "<a href=http://h/?hidden>db</a>:down",
+		"<a href=http://h/?id=7>db</a>:down":            "<a href=http://h/?id=hidden>db</a>:down",
 		`{"monitoring": true, "10.0.0.7": 1}`:           `{"monitoring": true, "10.0.0.7": 1}`,
 	} {
 		testutil.Equal(t, hide(text), want)
+	}
+}
+
+func TestCheckOutput_HidesOnlyCredentials(t *testing.T) {
+	for _, text := range []string{
+		"loading https://cdn.example.com/npm/vue@3.2/dist/vue.js failed",
+		"url=http://db:5432/,owner=ops@example.com,state=DOWN",
+		"<p>http://example.com</p><p>contact:ops@example.com</p>",
+		"<p>http://db:5432</p><p>ops@example.com</p>",
+		"{'url':'http://db:5432','owner':'ops@example.com'}",
+		"http://[::1]:15672/node/rabbit@mq1",
+		"is it http://h/docs#health? Ask ops@example.com",
+		"unix:///run/app@1.sock",
+	} {
+		testutil.Equal(t, redact.CheckOutput(text), text)
+	}
+	for text, want := range map[string]string{
+		"{'url':'http://a/b?c=d','status':'DOWN'}":   "{'url':'http://a/b?c=hidden','status':'DOWN'}",
+		`{"db":"mysql:\/\/u:p\/w@h\/x?k=v&l=w"}`:     `{"db":"mysql:\/\/hidden@h\/x?k=hidden&l=hidden"}`,
+		"http://a/,db=postgres://me@corp:p@s/s'?#@h": "http://a/,db=postgres://hidden@h",
+		"ldap://cn=a,dc=b:pw@h/?mail=a@b&key=k":      "ldap://hidden@h/?mail=hidden&key=hidden",
+		"curl 'http://h/?q='up'&key=k' failed":       "curl 'http://h/?q=hidden&key=hidden' failed",
+		"redis://:12@34@h and amqp://u:12ab/c@h":     "redis://hidden@h and amqp://hidden@h",
+		"https://token@h/?mail=me@example.com: 500":  "https://hidden@h/?mail=hidden: 500",
+	} {
+		testutil.Equal(t, redact.CheckOutput(text), want)
 	}
 }
 
@@ -52,6 +79,22 @@ func FuzzTarget(f *testing.F) {
 		target := "http://" + user + ":" + secret + "@host/" + path + "?" + key + "=" + secret
 		if shown := redact.Target(target)("GET " + target + ": 200 OK"); strings.Contains(shown, secret) {
 			t.Errorf("%q is shown as %q", target, shown)
+		}
+	})
+}
+
+func FuzzCheckOutput(f *testing.F) {
+	f.Add("dsn=", "admin", "p@ss/", "/x", "apikey")
+	f.Add("http://h/,", "", "1", "/@me", "")
+	f.Fuzz(func(t *testing.T, before, user, password, path, key string) {
+		const secret = "S3CRET"
+		u := url.URL{Scheme: "db", User: url.UserPassword(user, password+secret), Host: "h", Path: path}
+		u.RawQuery = url.Values{key: {secret}}.Encode()
+		if strings.Count(before+u.String(), secret) != 2 {
+			return
+		}
+		if shown := redact.CheckOutput(before + u.String()); strings.Contains(shown, secret) {
+			t.Errorf("%q is shown as %q", before+u.String(), shown)
 		}
 	})
 }
