@@ -116,7 +116,7 @@ func TestSession_Create(t *testing.T) {
 func TestSession_LeaseReplacesTheBodysLifetime(t *testing.T) {
 	h := newHarness(t)
 	h.want("PUT", "/v1/session/create?lease=90s", `{"TTL":"30s","Behavior":"delete"}`, 200, "ID")
-	for _, field := range []string{`"TTL":"90s"`, `"Behavior":"release"`, `"NodeChecks":[]`} {
+	for _, field := range []string{`"TTL":"90s"`, `"Behavior":"release"`} {
 		h.want("GET", "/v1/session/list", "", 200, field)
 	}
 	h.want("PUT", "/v1/session/create?lease=soon", "", 500, "Session TTL 'soon' invalid")

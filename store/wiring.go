@@ -182,7 +182,7 @@ func (s *server) openFeatures() {
 		},
 		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
-		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects,
+		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects, EndLease: s.lockDelays.EndLease,
 	})
 	s.forks = fork.New(fork.Config{
 		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials,

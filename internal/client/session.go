@@ -23,7 +23,7 @@ type SessionOptions struct {
 	LockDelay  string   `json:",omitempty"`
 	NodeChecks []string `json:",omitzero"` // nil: serfHealth; empty: none
 
-	// Lease replaces TTL, NodeChecks and Behavior if the leader ends leases; see apitypes.LeaseNote. Others ignore it.
+	// Lease replaces TTL and Behavior if the leader ends leases; see apitypes.LeaseNote. Others ignore it.
 	Lease string `json:"-"`
 }
 

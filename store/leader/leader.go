@@ -19,7 +19,7 @@ import (
 )
 
 // Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted, HoldsACL,
-// Expects and Silent.
+// Expects, Silent and EndLease.
 type Config struct {
 	Log     *slog.Logger
 	Self    Self
@@ -41,6 +41,8 @@ type Config struct {
 	Expects func(node string) bool
 	// Silent reports whether a node has missed this server's calls for as long as gossip allows; nil: none has.
 	Silent func(node string) bool
+	// EndLease ends the lock delay that the early end of a session with a lease has begun; nil: it runs out.
+	EndLease func(session string, remove func(*berth.KVEntry) error) error
 
 	Interval       time.Duration          // between two looks at all members
 	ReconnectAfter time.Duration          // how long gossip remembers a failed member

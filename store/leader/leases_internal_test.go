@@ -46,21 +46,12 @@ func TestLeases_OneThatOutlastsItsTTLIsNotCutShort(t *testing.T) {
 	})
 }
 
-func withGossip(x berth.Session) *berth.Session {
-	x.NodeChecks = []string{berth.NodeHealthCheckID}
-	return &x
-}
-
 func TestLeases_NoRenewalIsConfirmedThatMayNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leads, deposed := func() error { return nil }, func() error { return berth.ErrNotLeader }
 		l := newSessionLog(t, time.Second)
 		lease, ordinary := l.hold("lease", "lease", 10*time.Second), l.create("ordinary", "10s")
-		waiter := l.create("waiter", "1h")
-		lease, ordinary = withGossip(*lease), withGossip(*ordinary)
 		l.lead()
-		testutil.Equal(t, l.leader.MayConfirm(waiter, deposed), false)
-		l.destroy("waiter")
 		testutil.Equal(t, l.leader.MayConfirm(lease, leads), true)
 		testutil.Equal(t, l.leader.MayConfirm(lease, deposed), false)
 		testutil.Equal(t, l.leader.MayConfirm(ordinary, deposed), true)

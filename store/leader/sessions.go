@@ -50,8 +50,7 @@ func (l *Leader) MayConfirm(x *berth.Session, verifyLeadership func() error) boo
 	if ending := l.sessions.ending.Load(); ending != nil && *ending == x.ID {
 		return false
 	}
-	mayBeginLease := len(x.NodeChecks) == 0 // A lease counts from the renewal before its key is acquired.
-	return (!mayBeginLease && len(l.sessions.leases(x)) == 0) || verifyLeadership() == nil
+	return len(l.sessions.leases(x)) == 0 || verifyLeadership() == nil
 }
 
 func sessionTTL(x *berth.Session) (time.Duration, bool) {
@@ -185,13 +184,20 @@ func (d *sessions) nextLook(id string, now time.Time) time.Time {
 }
 
 func (d *sessions) destroy(ctx context.Context, id string) error {
-	_, x := d.State().Read().Session(nil, id)
-	if x == nil {
-		return nil
-	}
-	for _, key := range d.leases(x) { // A deletion starts no lock delay.
+	remove := func(key *berth.KVEntry) error { // A deletion starts no lock delay, and wakes the contenders.
 		op := berth.KVOp{Verb: berth.KVDeleteCAS, Entry: berth.KVEntry{Key: key.Key, ModifyIndex: key.ModifyIndex}}
-		if _, err := d.Propose(ctx, &command.KV{Op: op}); err != nil {
+		_, err := d.Propose(ctx, &command.KV{Op: op})
+		return err
+	}
+	_, x := d.State().Read().Session(nil, id)
+	switch {
+	case x == nil && d.EndLease == nil:
+		return nil
+	case x == nil:
+		return d.EndLease(id, remove)
+	}
+	for _, key := range d.leases(x) {
+		if err := remove(key); err != nil {
 			return err
 		}
 	}

@@ -68,7 +68,7 @@ func (h *Handlers) Create(c *web.Call) (any, error) {
 		s.NodeChecks = []string{berth.NodeHealthCheckID}
 	}
 	if lease := c.Form.Get("lease"); lease != "" { // The body is then for leaders that do not end leases.
-		s.TTL, s.NodeChecks, s.Behavior = lease, []string{}, berth.SessionRelease
+		s.TTL, s.Behavior = lease, berth.SessionRelease
 	}
 	if err := c.May(acl.Session, acl.Write, s.Node); err != nil {
 		return nil, err

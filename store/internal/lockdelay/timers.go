@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/store/command"
 	"berth/store/state"
 )
@@ -18,7 +19,14 @@ import (
 type Timers struct {
 	mu      sync.Mutex // guards the rest
 	ends    map[state.LockDelay]time.Time
-	pruneAt int // size of ends at which those without a row are dropped
+	leases  map[string]lease // by their session, which was ended early
+	pruneAt int              // size of ends at which those without a row are dropped
+}
+
+// lease is a key that has kept an apitypes.LeaseNote, and its lock delay.
+type lease struct {
+	key   *berth.KVEntry
+	delay state.LockDelay
 }
 
 // Begin starts the lock delays of a commit. r is the state after it.
@@ -27,16 +35,39 @@ func (d *Timers) Begin(r *state.Reader, begun []state.BegunDelay) {
 	defer d.mu.Unlock()
 	for _, b := range begun {
 		d.set(b.LockDelay, b.Length)
+		if _, key := r.KVGet(nil, b.Key); key != nil {
+			if session, _ := apitypes.ReadLeaseNote(key.Value); session != "" {
+				d.leases[session] = lease{key, b.LockDelay}
+			}
+		}
 	}
 	if len(d.ends) > d.pruneAt {
 		maps.DeleteFunc(d.ends, func(row state.LockDelay, _ time.Time) bool { return r.LockDelay(row.Key) != row.Until })
+		maps.DeleteFunc(d.leases, func(_ string, l lease) bool { return d.ends[l.delay].IsZero() })
 		d.pruneAt = 2 * len(d.ends)
 	}
 }
 
+// EndLease ends the lock delay of a session's lease, if there is one and remove has deleted its key.
+func (d *Timers) EndLease(session string, remove func(*berth.KVEntry) error) error {
+	d.mu.Lock()
+	l, delayed := d.leases[session]
+	d.mu.Unlock()
+	if !delayed {
+		return nil
+	}
+	if err := remove(l.key); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.set(l.delay, 0)
+	return nil
+}
+
 func (d *Timers) set(row state.LockDelay, left time.Duration) {
 	if d.ends == nil {
-		d.ends = map[state.LockDelay]time.Time{}
+		d.ends, d.leases = map[state.LockDelay]time.Time{}, map[string]lease{}
 	}
 	d.ends[row] = time.Now().Add(left)
 }

@@ -53,7 +53,11 @@ func (l *Lock) attempt(ctx context.Context) (held bool, next uint64, err error) 
 	if err != nil {
 		return false, 0, err
 	}
-	return l.recipe.try(ctx, l.session)
+	held, next, err = l.recipe.try(ctx, l.session)
+	if held && l.cfg.Retries != nil { // Only now that the key has its note does the leader make sure that it still leads.
+		err = l.cfg.Agent.Session().Renew(ctx, l.session)
+	}
+	return held, next, err
 }
 
 func (l *Lock) awaitChange(ctx context.Context, index uint64) error {

@@ -152,6 +152,33 @@ func TestSuccessor_WaitsOutTheLeaseOfARemovedHost(t *testing.T) {
 	}
 }
 
+func TestSuccessor_IsNotDelayedByTheRemovalOfADeadHost(t *testing.T) {
+	atSite(t, "", func(s *site, leader, waiters int) {
+		holder := s.contend(theClient, new(60))
+		holder.awaitStart()
+		waiter := s.contend(waiters, nil)
+		s.Isolate(theClient)
+		time.Sleep(40 * time.Second)
+		testutil.NoError(s.t, s.Nodes[leader].Deregister(s.t.Context(), &berth.Deregistration{Node: s.Nodes[theClient].Name}))
+		waiter.succeeds(holder, 60+20-40)
+		s.Heal()
+	})
+}
+
+// Gossip has ended the session of a lock by then, but not that of a semaphore.
+func TestSuccessor_OfAShortLeaseDoesNotWaitAnewAfterAnElection(t *testing.T) {
+	atSite(t, "", func(s *site, leader, waiters int) {
+		holder := s.contend(theClient, new(3))
+		holder.awaitStart()
+		waiter := s.contend(waiters, nil)
+		s.Isolate(theClient)
+		time.Sleep(14 * time.Second)
+		s.Isolate(leader)
+		waiter.succeeds(holder, map[int]int{1: 14, 2: 23}[s.limit])
+		s.Heal()
+	})
+}
+
 func TestHolder_KeepsItsLeaseThroughItsRetries(t *testing.T) {
 	atSite(t, "", func(s *site, _, waiters int) {
 		holder := s.contend(theClient, new(40))

@@ -8,7 +8,7 @@
 // leader frees that key one lease after the last renewal. Safety does not depend on that: other servers only take longer.
 //
 // The session can still be ended early, as when its node leaves. Its lock delay then keeps successors out for the length
-// of a lease. Servers cap that delay, so claim adds the rest of a longer lease.
+// of a lease, unless the leader knows that the lease is over. Servers cap that delay, so claim adds the rest of a longer one.
 package kvlock
 
 import (
@@ -123,8 +123,6 @@ func (l *Lock) createSession(ctx context.Context) error {
 	}
 	if l.cfg.Limit > 1 || lease > minLease {
 		o.NodeChecks = []string{} // gossip must not cut retries short, or free a slot, which other programs take without delay
-	} else if l.cfg.Retries != nil {
-		o.Lease = o.TTL // it is over before gossip and the lock delay would be
 	}
 	id, err := l.cfg.Agent.Session().Create(ctx, o)
 	if err != nil {

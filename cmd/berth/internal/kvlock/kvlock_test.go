@@ -235,7 +235,7 @@ func TestHolder_RetriesAsOftenAsAsked(t *testing.T) {
 }
 
 func TestHolder_RidesOutItsRetriesWhileItsHostIsFailed(t *testing.T) {
-	for _, retries := range []int{6, 8, 30, 120, 86392, 86393, math.MaxInt} {
+	for _, retries := range []int{8, 30, 120, 86392, 86393, math.MaxInt} {
 		eachKind(t, fmt.Sprint(retries), func(c *contest) {
 			holder, waiter := c.start("a", &retries), c.start("b", nil)
 			holder.agent(hangs)
@@ -358,6 +358,23 @@ func TestWaiter_ConfirmsALockThatCameLate(t *testing.T) {
 			c.after(time.Minute, waiter, "holds")
 		})
 	}
+}
+
+func TestWaiter_BeginsNoLeaseWithARenewalOfADeposedLeader(t *testing.T) {
+	eachKind(t, "", func(c *contest) {
+		holder, waiter := c.start("a", nil), c.start("b", new(10))
+		waiter.agent(func(w http.ResponseWriter, r *http.Request, serve func()) {
+			if !strings.Contains(r.URL.Path, "/renew/") {
+				serve()
+			}
+			if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".lock") {
+				waiter.agent(hangs)
+			}
+		})
+		time.Sleep(10 * time.Second)
+		holder.stop()
+		c.after(time.Second, waiter, "waits")
+	})
 }
 
 func TestWaiter_DoesNotWaitForAHolderThatDiedLongAgo(t *testing.T) {

@@ -75,7 +75,7 @@ func (s *servers) create(node string, r *http.Request) (_ any, err error) {
 		return nil, err
 	}
 	if lease := r.URL.Query().Get("lease"); lease != "" && !s.older {
-		asked.TTL, asked.NodeChecks, asked.Behavior = lease, nil, berth.SessionRelease
+		asked.TTL, asked.Behavior = lease, berth.SessionRelease
 	}
 	if ttl, _ := time.ParseDuration(asked.TTL); ttl != 0 && (ttl < 10*time.Second || ttl > 24*time.Hour) {
 		return nil, fmt.Errorf("invalid TTL %v", ttl)
