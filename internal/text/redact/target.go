@@ -17,8 +17,8 @@ const (
 var (
 	// userinfoInOutput takes no path or markup that an address with @ follows.
 	userinfoInOutput = regexp.MustCompile(slashes + `[^\s"'/:<>?\[]*(:` + password + `)?@`)
-	// queryInOutput ends at a closing quote or an HTML tag, and before a final colon.
-	queryInOutput = regexp.MustCompile(slashes + `[^\s"'<>?]*\?([^\s"'<>]|'[\w&%])*[^\s"'<>\\:]`)
+	// queryInOutput ends at a closing quote, an HTML tag or escaped white space, and before a final colon.
+	queryInOutput = regexp.MustCompile(slashes + `[^\s"'<>?]*\?([^\s"'<>\\]|'[\w&%]|\\[^nrt"])*[^\s"'<>\\:]`)
 	// userinfo allows for a target without a scheme, and for a password with a slash.
 	userinfo = regexp.MustCompile(`^(\w+://)?([^/?]+|[^?]+)@`)
 	// queryValue takes a parameter without a value for a value, which may end in the padding of Base64.

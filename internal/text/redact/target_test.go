@@ -60,6 +60,8 @@ func TestCheckOutput_HidesOnlyCredentials(t *testing.T) {
 		"http://a/,db=postgres://me@corp:p@s/s'?#@h": "http://a/,db=postgres://hidden@h",
 		"ldap://cn=a,dc=b:pw@h/?mail=a@b&key=k":      "ldap://hidden@h/?mail=hidden&key=hidden",
 		"curl 'http://h/?q='up'&key=k' failed":       "curl 'http://h/?q=hidden&key=hidden' failed",
+		`"http://h/?key=k\nCaused:timeout"`:          `"http://h/?key=hidden\nCaused:timeout"`,
+		`"http://h/?a=b\/c\u0026key=k"`:              `"http://h/?a=hidden"`,
 		"redis://:12@34@h and amqp://u:12ab/c@h":     "redis://hidden@h and amqp://hidden@h",
 		"https://token@h/?mail=me@example.com: 500":  "https://hidden@h/?mail=hidden: 500",
 	} {
