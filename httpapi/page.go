@@ -129,6 +129,8 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
 - A service's definition may have ` + "`Hosts`" + `, its [names in your domains](devices.md). That also needs node:write on the agent's node.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
+- ` + "`/v1/session/create?lease=30s`" + ` replaces the body's TTL with that one, and its behaviour with ` + "`release`" + `.
+  [` + "`berth lock`" + `](locks.md#ride-out-a-longer-outage) uses it, because a leader that cannot end a lease ignores it.
 - With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the
   hosts [tell each other their instances](../names.md#without-a-leader). It then does not block, and its index is 1. Any other
   request with ` + "`?live`" + ` fails at once if it needs a server and all have failed.
