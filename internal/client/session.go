@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"net/http"
-	"net/url"
 
 	"berth/internal/apitypes"
 )
@@ -29,11 +28,7 @@ type SessionOptions struct {
 
 // Create begins a session on the agent's node, and returns its ID.
 func (s Session) Create(ctx context.Context, o SessionOptions) (string, error) {
-	q := url.Values{}
-	if o.Lease != "" {
-		q.Set("lease", o.Lease)
-	}
-	created, err := call[apitypes.Created](ctx, s.c, http.MethodPut, "/v1/session/create", q, o)
+	created, err := call[apitypes.Created](ctx, s.c, http.MethodPut, "/v1/session/create", Query("lease", o.Lease), o)
 	return created.ID, err
 }
 
