@@ -110,6 +110,19 @@ func (r *Roster) Removed(datacenter, node string) bool {
 	return slices.ContainsFunc(r.Revoked, named) && !slices.ContainsFunc(r.Hosts, named)
 }
 
+// Retired reports whether the server with a node ID was revoked, and has no later certificate. A roster that has never
+// listed the ID says nothing about it. r may be nil.
+func (r *Roster) Retired(id string) bool {
+	if r == nil || id == "" {
+		return false
+	}
+	hasID := func(h Host) bool { return h.Server && h.NodeID == id }
+	former, revoked := find(r.Revoked, hasID)
+	namesake, _ := r.Named(former.Datacenter, former.Node)
+	undecided := namesake.Server && namesake.NodeID == "" // it may have kept the ID, and has yet to say so
+	return revoked && !undecided && !slices.ContainsFunc(r.Hosts, hasID)
+}
+
 // RevokedAs returns the revoked entries that a removal of node has to finish. Those of earlier hosts with that name
 // count only until the authority is replaced.
 func (r *Roster) RevokedAs(datacenter, node string) []Host {
@@ -136,24 +149,22 @@ func find(hosts []Host, is func(Host) bool) (Host, bool) {
 
 // ForClient returns what a client needs to verify servers, to refuse revoked clients, and to gossip.
 func (r *Roster) ForClient() *Roster {
-	ofServers := func(all []Host) (some []Host) {
-		for _, h := range all {
-			if h.WasServer {
-				some = append(some, h.Unlocated())
-			}
+	var servers, revoked []Host
+	for _, h := range r.Hosts {
+		if h.WasServer {
+			servers = append(servers, h.Unlocated())
 		}
-		return some
 	}
-	revoked := ofServers(r.Revoked)
 	for _, h := range r.Revoked {
-		if !h.WasServer { // without its name, or Removed would hold for a successor, whom this roster does not list
-			revoked = append(revoked, Host{Key: h.Key})
+		if !h.WasServer || !r.Removed(h.Datacenter, h.Node) {
+			h = Host{Key: h.Key} // without its name, or Removed would hold for a client that has it now
 		}
+		revoked = append(revoked, h)
 	}
 	return &Roster{
 		ID: r.ID, Serial: r.ClientSerial, ClientSerial: r.ClientSerial, Absorbed: r.Absorbed,
 		Converting: r.Converting, Primary: r.Primary, Authorities: r.Authorities, Endorsements: r.Endorsements,
-		GossipKeys: r.GossipKeys, Hosts: ofServers(r.Hosts), Revoked: revoked, Carried: r.Carried,
+		GossipKeys: r.GossipKeys, Hosts: servers, Revoked: revoked, Carried: r.Carried,
 	}
 }
 
@@ -243,7 +254,7 @@ func (r *Roster) Revoke(datacenter, node string) {
 
 func (r *Roster) revoke(h Host) {
 	r.Hosts = slices.DeleteFunc(r.Hosts, func(other Host) bool { return other.Key == h.Key })
-	r.Revoked = append(r.Revoked, Host{Identity: h.Identity, Key: h.Key, WasServer: h.WasServer})
+	r.Revoked = append(r.Revoked, Host{Identity: h.Identity, Key: h.Key, WasServer: h.WasServer, NodeID: h.NodeID})
 }
 
 // MarkRemoving records that the removal of a host needs a Rotate.
