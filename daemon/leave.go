@@ -69,8 +69,11 @@ func (d *daemon) leave() {
 	close(d.left)
 }
 
-// leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left.
+// leaveAndWait makes the daemon leave the cluster and end. It returns when the node has left, or has refused to.
 func (d *daemon) leaveAndWait(ctx context.Context) error {
+	if err := store.CheckLeave(ctx, d.store); err != nil {
+		return err
+	}
 	d.cliToken.MarkLeaving()
 	// First, so that the host also stays out if it loses power during the drain.
 	if err := store.MarkLeft(d.store); err != nil {

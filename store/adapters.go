@@ -77,11 +77,6 @@ func (a raftAdapter) ProposeHere(ctx context.Context, c command.Command) (comman
 	return localPeer{a.s}.propose(ctx, c)
 }
 
-func (a raftAdapter) Survey(ctx context.Context) []berth.Server {
-	peers, _, _ := operations{a.s}.RaftConfiguration(ctx) // it does not fail on a server
-	return peers
-}
-
 func (a raftAdapter) RemoveServer(ctx context.Context, id string) error {
 	return operations{a.s}.removeFromRaft(ctx, id)
 }

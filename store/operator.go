@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -45,6 +44,7 @@ type operator interface {
 	forkFindings() []problems.Finding
 	onlyVoter() bool // raft has members, and no other one votes
 	leadsAlone() bool
+	checkLeave(ctx context.Context) error
 	admitGuests(domain string)
 	describe(*enroll.Status) // adds what only a server knows
 	removalConfig(node string) (*decommission.Config, error)
@@ -71,38 +71,35 @@ func (s operations) Peers() []string {
 }
 
 // Leave takes this agent out of the cluster for good: it hands over leadership and waits to be removed from raft. It
-// blocks until the news has spread; Run goes on.
+// blocks until the news has spread; Run goes on. If the quorum needs this server's vote, it refuses and stays a member.
 func (s operations) Leave(ctx context.Context) error {
+	if err := s.checkLeave(ctx); err != nil {
+		return fmt.Errorf("this server keeps its vote, and must run for a quorum: %w", err)
+	}
 	s.log.Info("leaving the cluster")
 	if s.directory.Leaving.Swap(true) && !s.directory.KnowsOtherServer() { // it is out already, and would wait for a leader in vain
 		return s.directory.Leave()
 	}
-	removed := s.leaveRaft(ctx)
-	if err := s.directory.Leave(); err != nil {
+	kept := s.leaveRaft(ctx)
+	if err := s.directory.Leave(); err != nil || kept == nil {
 		return err
 	}
-	if removed {
-		return nil
-	}
+	s.log.Warn("this server could not be removed from raft before leaving", "err", kept)
 	s.awaitRemoval(ctx)                                    // the leader also removes it when gossip reports the leave
 	if s.formation.Votes(s.self.ID) && s.cfg.SetUpByInit { // other hosts do not stay out, and their scripts expect success
-		return fmt.Errorf("%w, because no leader responded: start its agent again if the quorum needs it, "+
+		return fmt.Errorf("%w, because no leader has removed it: start its agent again if the quorum needs it, "+
 			"and then run on another server: %s", removal.ErrVoteRemains, decommission.Command("", s.cfg.NodeName))
 	}
 	return nil
 }
 
-// leaveRaft has the leader remove this server from raft, and tells whether that was done. That must be done before this
-// server goes: the other one of two servers could not do it alone any more.
-func (s operations) leaveRaft(ctx context.Context) (removed bool) {
+// leaveRaft has the leader remove this server from raft. That must be done before this server goes: the other one of two
+// servers could not do it alone any more.
+func (s operations) leaveRaft(ctx context.Context) error {
 	if s.raft.Alone() || len(s.members()) < 2 {
-		return true
+		return nil
 	}
-	err := s.removeFromRaft(ctx, s.self.ID)
-	if err != nil {
-		s.log.Warn("this server could not be removed from raft before leaving", "err", err)
-	}
-	return err == nil
+	return s.removeFromRaft(ctx, s.self.ID)
 }
 
 // removeFromRaft has the leader remove a server.
@@ -146,15 +143,8 @@ func (s operations) ACLReplication() berth.ACLReplication { return s.duties.Repl
 
 // RaftConfiguration lists raft's members and the index of the configuration.
 func (s operations) RaftConfiguration(ctx context.Context) ([]berth.Server, uint64, error) {
-	names := map[string]string{}
-	for _, n := range s.state().View().Servers() { // gossip may have reaped it
-		names[n.ID] = n.Name
-	}
-	for _, srv := range s.directory.Servers() {
-		names[srv.ID] = srv.Name
-	}
 	all, index := s.raft.Servers()
-	leader, progress := s.leader(), s.progress(ctx)
+	leader, names, progress := s.leader(), s.serverNames(), s.progress(ctx)
 	var out []berth.Server
 	for _, x := range all {
 		out = append(out, berth.Server{
@@ -213,8 +203,8 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	out := map[string]consensus.Progress{s.self.ID: s.raft.Progress()}
 	for _, srv := range s.directory.OtherServers() {
 		wg.Go(func() {
-			var p consensus.Progress
-			if err := s.rpc.CallJSON(ctx, http.MethodGet, srv.Addr, "/internal/store/stats", nil, &p, 2*time.Second); err != nil {
+			p, err := s.progressAt(ctx, srv.Addr)
+			if err != nil {
 				return
 			}
 			mu.Lock()

@@ -140,12 +140,10 @@ func (s *server) LeaderFindings() []problems.Finding {
 func (s *server) withProblems(h berth.AutopilotHealth) berth.AutopilotHealth {
 	notCompared := s.verifier.NotCompared()
 	h.Problems, _ = problems.Health(s.LeaderFindings())
-	foreign := s.formation.Foreign()
+	foreign, names := s.formation.Foreign(), s.serverNames()
 	for i := range h.Servers {
 		srv := &h.Servers[i]
-		if n := s.state().Read().NodeWithID(srv.ID); n != nil {
-			srv.Name = cmp.Or(srv.Name, n.Name) // gossip may have reaped it
-		}
+		srv.Name = names[srv.ID] // autopilot remembers a name that may have passed to another host
 		srv.Diverged = s.verifier.HasDiverged(srv.ID)
 		if !srv.Diverged && !slices.Contains(foreign, srv.ID) && notCompared[srv.Name].Kind == "" {
 			continue

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -142,7 +143,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: s.cfg.Raft.settings(),
 		Logger: s.log, Network: raftNetwork{s.rpc.Transport, s.credentials.Revoked}, AddressOf: s.directory.AddressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
-		IsOlder: s.directory.IsOlder,
+		IsOlder: s.directory.IsOlder, MayRemove: func(id string) error { return s.quorumRule().Check(context.Background(), id) },
 	})
 	if err != nil {
 		return nil, err
@@ -183,6 +184,7 @@ func (s *server) openFeatures() {
 		Interval: s.cfg.ReconcileInterval, ReconnectAfter: s.cfg.ReconnectAfter, TombstoneTTL: s.cfg.TombstoneTTL, Autopilot: s.cfg.Autopilot,
 		Primary: s.cfg.ACL.Primary, InitialToken: s.cfg.ACL.InitialToken, Shared: s.sharedACL,
 		Admitted: s.formation.Admitted, HoldsACL: s.versions.HoldsACL, Expects: s.missing.Expects, EndLease: s.lockDelays.EndLease,
+		Roster: s.credentials.Roster,
 	})
 	s.forks = fork.New(fork.Config{
 		Logger: s.log, Self: s.self, Directory: s.directory, Announcer: s.announcer, RPC: s.rpc, Credentials: s.credentials,

@@ -57,6 +57,9 @@ type Options struct {
 	// AddressOf gives a server's present address by its ID; "": not known, raft uses the one in its configuration.
 	AddressOf func(id string) string
 
+	// MayRemove is asked at the leader before each removal of a server, and can refuse it; nil: it refuses none.
+	MayRemove func(id string) error
+
 	Machine    Machine        // applies the entries
 	NewMachine func() Machine // makes one for a moment, to recover by peers.json
 
@@ -128,6 +131,8 @@ type Log struct {
 
 	// restoring makes Stop wait for a restore. A handover would cut that short, and a shutdown makes raft panic.
 	restoring signal.Mutex
+	// removing keeps two removals from each counting on the other's vote.
+	removing signal.Mutex
 }
 
 // Open opens the log and the snapshots. It does not yet take part in the cluster.

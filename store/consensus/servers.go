@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 	autopilot "github.com/hashicorp/raft-autopilot"
@@ -62,8 +63,15 @@ func (l *Log) AddServer(s Server) error {
 	return l.wait(add(raft.ServerID(s.ID), raft.ServerAddress(s.Addr), 0, raftTimeout))
 }
 
-// RemoveServer removes a server.
+// RemoveServer removes a server, unless Options.MayRemove refuses. No vote ends in any other way.
 func (l *Log) RemoveServer(id string) error {
+	l.removing.Lock()
+	defer l.removing.Unlock()
+	if l.opt.MayRemove != nil {
+		if err := l.opt.MayRemove(id); err != nil {
+			return err
+		}
+	}
 	return l.wait(l.raft.Load().RemoveServer(raft.ServerID(id), 0, raftTimeout))
 }
 
@@ -138,5 +146,21 @@ func (l *Log) elect() {
 
 // Autopilot makes an autopilot for this server's raft.
 func (l *Log) Autopilot(app autopilot.ApplicationIntegration, opts ...autopilot.Option) *autopilot.Autopilot {
-	return autopilot.New(l.raft.Load(), app, append(opts, autopilot.WithLogger(l.log))...)
+	return autopilot.New(piloted{l.raft.Load(), l}, app, append(opts, autopilot.WithLogger(l.log))...)
 }
+
+// piloted is raft as autopilot sees it, which removes servers as everybody else does.
+type piloted struct {
+	*raft.Raft
+	log *Log
+}
+
+func (p piloted) RemoveServer(id raft.ServerID, _ uint64, _ time.Duration) raft.IndexFuture {
+	return finished{p.log.RemoveServer(string(id))}
+}
+
+// finished is a future that has its result. Autopilot reads no index.
+type finished struct{ err error }
+
+func (f finished) Error() error { return f.err }
+func (finished) Index() uint64  { return 0 }

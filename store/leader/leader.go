@@ -11,6 +11,7 @@ import (
 
 	"berth"
 	"berth/internal/host/hostclock"
+	"berth/internal/join/hostcert"
 	"berth/internal/signal"
 	"berth/store/command"
 	"berth/store/consensus"
@@ -19,7 +20,7 @@ import (
 )
 
 // Config is what the duties need. All fields are required, except Autopilot, InitialToken, Admitted, HoldsACL,
-// Expects, Silent and EndLease.
+// Expects, Roster, Silent and EndLease.
 type Config struct {
 	Log     *slog.Logger
 	Self    Self
@@ -39,6 +40,8 @@ type Config struct {
 	HoldsACL func() []string
 	// Expects reports whether a node is a member even if gossip has forgotten it; nil: none is.
 	Expects func(node string) bool
+	// Roster returns the roster in force, or nil in a cluster without one; nil: there is none.
+	Roster func() *hostcert.Roster
 	// Silent reports whether a node has missed this server's calls for as long as gossip allows; nil: none has.
 	Silent func(node string) bool
 	// EndLease ends the lock delay that the early end of a session with a lease has begun; nil: it runs out.
@@ -107,7 +110,16 @@ const (
 // wallClock is the time that this server's commands get.
 func (c *Config) wallClock() time.Time { return hostclock.Now(c.Self.ID) }
 
-func (c *Config) admitted(srv member.Server) bool { return c.Admitted == nil || c.Admitted(srv) }
+func (c *Config) roster() *hostcert.Roster {
+	if c.Roster == nil {
+		return nil
+	}
+	return c.Roster()
+}
+
+func (c *Config) admitted(srv member.Server) bool {
+	return !c.roster().Retired(srv.ID) && (c.Admitted == nil || c.Admitted(srv))
+}
 
 // write applies catalog operations in order as one log entry.
 func (c *Config) write(ctx context.Context, ops ...berth.CatalogOp) error {

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/internal/signal"
+	"berth/store/internal/quorum"
 	"berth/store/member"
 )
 
@@ -23,7 +24,7 @@ const (
 	forgetAfter = 10 * time.Minute
 )
 
-// members makes the catalog and raft match the members in gossip.
+// members makes the catalog and raft match the members in gossip, and the roster's revocations.
 type members struct {
 	*Config
 	born      time.Time
@@ -114,6 +115,7 @@ func latest(events []berth.Member) []berth.Member {
 // reconcileAll makes the catalog and raft match all members, and removes nodes that gossip has forgotten. It returns whether
 // something failed and should be tried again soon.
 func (d *members) reconcileAll(ctx context.Context) (retry bool) {
+	retry = d.failed(ctx, d.removeRetired(), "roster", "servers")
 	all := d.Members()
 	known := make(map[string]bool, len(all))
 	for _, m := range all {
@@ -149,6 +151,8 @@ func (d *members) reconcile(ctx context.Context, m berth.Member) error {
 		}
 		if isServer {
 			err = d.addServer(srv)
+		} else {
+			err = d.dropConsulService(ctx, m.Name)
 		}
 		return errors.Join(err, d.nodeAlive(ctx, m))
 	case berth.MemberFailed:
@@ -161,6 +165,9 @@ func (d *members) reconcile(ctx context.Context, m berth.Member) error {
 		}
 		if isServer {
 			err = d.removeServer(srv.ID, srv.Name)
+		}
+		if errors.Is(err, quorum.ErrRefused) { // the next look at all members tries again
+			return d.nodeFailed(ctx, m.Name)
 		}
 		return errors.Join(err, d.nodeLeft(ctx, m))
 	}

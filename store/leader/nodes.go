@@ -97,6 +97,14 @@ func (d *members) nodeAlive(ctx context.Context, m berth.Member) error {
 	return d.write(ctx, berth.CatalogOp{Register: r})
 }
 
+// dropConsulService removes the service consul from a client's node, which has it from a former server of that name.
+func (d *members) dropConsulService(ctx context.Context, node string) error {
+	if have := d.State().Read().Instance(node, berth.ConsulServiceID); have == nil || have.Name != berth.ConsulServiceName {
+		return nil
+	}
+	return d.write(ctx, berth.CatalogOp{Deregister: &berth.Deregistration{Node: node, ServiceID: berth.ConsulServiceID}})
+}
+
 // nodeReplaced gives a node name to the agent that now has it in gossip. The former agent, with another ID, is gone, and the
 // catalog protects the name of a node only while its agent is alive.
 func (d *members) nodeReplaced(ctx context.Context, old *berth.Node, r *berth.Registration) error {

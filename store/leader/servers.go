@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -81,16 +82,28 @@ func (d *members) freeAddress(former consensus.Server, now member.Server, known 
 	return nil
 }
 
-// removeServer removes a server that has left from raft.
+// removeServer removes a server from raft, if it is there.
 func (d *members) removeServer(id, name string) error {
 	all, _ := d.Raft.Servers()
-	if slices.ContainsFunc(all, func(x consensus.Server) bool { return x.ID == id }) {
+	if !slices.ContainsFunc(all, func(x consensus.Server) bool { return x.ID == id }) {
+		return nil
+	}
+	err := d.Raft.RemoveServer(id)
+	if err == nil {
 		d.Log.Info("server left, removing it from raft", "server", name)
-		if err := d.Raft.RemoveServer(id); err != nil {
-			return fmt.Errorf("remove server %s from raft: %w", name, err)
+	}
+	return err
+}
+
+// removeRetired removes the servers that the roster has revoked, as when a host was installed again under its name.
+func (d *members) removeRetired() (err error) {
+	all, _ := d.Raft.Servers()
+	for _, x := range all {
+		if x.ID != d.Self.ID && d.roster().Retired(x.ID) { // a revoked leader stops by itself
+			err = errors.Join(err, d.removeServer(x.ID, x.Addr))
 		}
 	}
-	return nil
+	return err
 }
 
 // Remove removes a server that is about to leave from raft. If the server stays, it is added again after departLimit.

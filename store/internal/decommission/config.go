@@ -15,6 +15,7 @@ import (
 	"berth/store/internal/credentials"
 	"berth/store/internal/identity"
 	"berth/store/internal/membership"
+	"berth/store/internal/quorum"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
 	"berth/store/state"
@@ -30,6 +31,7 @@ type Config struct {
 
 	Store      Store
 	Raft       Raft
+	Quorum     quorum.Rule
 	Agents     Agents
 	Roster     Roster
 	HostTokens HostTokens
@@ -48,8 +50,6 @@ type Store interface {
 // Raft is the raft configuration of this datacenter.
 type Raft interface {
 	Peers() []consensus.Server
-	// Survey asks each peer for its progress. LastIndex is 0 for a peer that does not respond.
-	Survey(context.Context) []berth.Server
 	RemoveServer(ctx context.Context, id string) error
 }
 

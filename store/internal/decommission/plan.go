@@ -225,31 +225,23 @@ func (pl *planner) noteFailovers() {
 	}
 }
 
-// checkQuorum asks the servers themselves, because gossip needs seconds to notice a failure.
+// checkQuorum refuses before the first step what the leader would refuse at the vote.
 func (pl *planner) checkQuorum(ctx context.Context) error {
 	self := !pl.remote && strings.EqualFold(pl.Node, pl.cfg.Self.NodeName)
 	if !self && !slices.ContainsFunc(pl.peers(), func(p consensus.Server) bool { return p.Voter }) {
 		return nil
 	}
-	var voters, silent []string
-	for _, p := range pl.cfg.Raft.Survey(ctx) {
-		if p.Voter && !slices.Contains(pl.ids, p.ID) {
-			if voters = append(voters, p.Node); p.LastIndex == 0 {
-				silent = append(silent, p.Node)
-			}
-		}
-	}
+	voters := slices.DeleteFunc(consensus.Voters(pl.cfg.Raft.Peers()), func(id string) bool { return slices.Contains(pl.ids, id) })
 	only := pl.Node + " is the only voting server of " + pl.Datacenter +
 		": first add another with `berth init -join TOKEN -server`"
-	switch {
+	switch refusal := pl.cfg.Quorum.Check(ctx, pl.ids...); {
 	case len(voters) == 0 && pl.Datacenter != pl.cfg.Self.Primary:
 		return berth.Invalid(fmt.Sprintf("%s. To retire the datacenter, run in %s: %s",
 			only, pl.cfg.Self.Primary, Command(pl.Datacenter, pl.Node)))
 	case len(voters) == 0:
 		return berth.Invalid(only)
-	case len(voters)-len(silent) <= len(voters)/2:
-		return berth.Invalid(fmt.Sprintf("that would break the quorum, with %d of the %d other voters responding: "+
-			"first start or remove %s", len(voters)-len(silent), len(voters), problems.Names(silent)))
+	case refusal != nil:
+		return refusal
 	case self:
 		return berth.Invalid(pl.Node + " is this host: run the command on " + LivingServers(pl.cfg.Directory.Servers(), pl.Node))
 	case len(voters) == 2:

@@ -24,7 +24,8 @@ var clusterSpecs = []cli.Spec{
 	{
 		Name: "leave", Synopsis: "Make this agent leave the cluster and stop",
 		Help: "A host of `berth init` then stays out, also after a reboot, until `berth join` or `berth init -join`\n" +
-			"runs on it. A datacenter's only voting server continues its cluster at its next start.",
+			"runs on it. A datacenter's only voting server continues its cluster at its next start.\n" +
+			"A server refuses if the others need its vote for a quorum.",
 		New: cli.Simple((*cli.FlagSet).HTTP, leaveCommand),
 	},
 	{
