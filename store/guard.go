@@ -93,3 +93,14 @@ func (p localPeer) refusedTwin(w http.ResponseWriter, r *http.Request) bool {
 		"and an empty data directory", name, known, addr), http.StatusConflict)
 	return true
 }
+
+// refusedRemoved refuses the write of a host that was removed while the request was under way. It would bring the host's
+// node back without serfHealth, which no leader could tell from a node with external services.
+func (p localPeer) refusedRemoved(w http.ResponseWriter, r *http.Request) bool {
+	name, roster := r.Header.Get(rpc.HeaderNode), p.credentials.Roster()
+	if roster == nil || !roster.Removed(p.cfg.Datacenter, name) {
+		return false
+	}
+	http.Error(w, fmt.Sprintf("node %q was removed from the cluster", name), http.StatusConflict)
+	return true
+}

@@ -120,7 +120,7 @@ func (p localPeer) servePropose(w http.ResponseWriter, r *http.Request) {
 		rpc.WriteValue(w, rpc.ToResult(command.Result{Err: err}), nil)
 		return
 	}
-	if p.refused(w, r) || p.refusedTwin(w, r) {
+	if p.refused(w, r) || p.refusedTwin(w, r) || p.refusedRemoved(w, r) {
 		return
 	}
 	if _, ofCatalog := c.(*command.Catalog); ofCatalog && p.fences.Refused(w, r, r.Header.Get(rpc.HeaderNode)) {
