@@ -1,10 +1,15 @@
 package daemon_test
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"berth"
 	"berth/internal/problems"
@@ -165,5 +170,98 @@ func TestVote_TheLeaderNamesAServerThatLacksIt(t *testing.T) {
 		c.within(time.Minute, s.mentions(problemsPath, "no vote: s3", true))
 		c.heal()
 		c.within(time.Minute, c.whole)
+	})
+}
+
+const wouldBreak = "that would break the quorum, with 1 of the 2 other voters responding: first start or remove "
+
+// loseServer starts three servers, and switches one off that is not the picked one.
+func (c *cluster) loseServer(pick func(*cluster) *host, own settings) (picked, stays, dead *host) {
+	c.prepare(3, 0)
+	each(c.servers, func(h *host) { h.set(own); h.start() })
+	c.within(usual, c.whole)
+	picked = pick(c)
+	stays = c.next(picked)
+	dead = c.next(stays)
+	dead.powerOff()
+	return picked, stays, dead
+}
+
+func TestVote_NoRouteCostsTheQuorum(t *testing.T) {
+	simulateEach(t, eitherRole, func(c *cluster, pick func(*cluster) *host) {
+		goes, stays, dead := c.loseServer(pick, nil)
+		goes.deploy("pay")
+		refuses := func(at *host, method, path string) {
+			_, err := at.request(method, path, "")
+			testutil.NoError(c.t, expect(strings.Contains(fmt.Sprint(err), wouldBreak+dead.name()), "%s: %v", path, err))
+		}
+		refuses(goes, "PUT", "/v1/agent/leave") // before gossip has noticed
+		c.within(usual, stays.writes(), stays.sees(dead.name(), berth.MemberFailed))
+		refuses(goes, "PUT", "/v1/agent/leave")
+		refuses(stays, "DELETE", "/v1/operator/raft/peer?id="+goes.agent().ID())
+		refuses(stays, "PUT", "/v1/operator/remove/"+goes.name())
+		time.Sleep(time.Minute)
+		c.now(stays.writes(), stays.resolves("pay.service", goes.ip))
+
+		stays.mustPut("/v1/agent/force-leave/"+dead.name(), "")
+		c.within(usual, goes.mentions(raftPath, dead.name(), false))
+		goes.mustPut("/v1/agent/leave", "")
+		c.within(usual, stays.writes(), stays.mentions(raftPath, goes.name(), false))
+	})
+}
+
+func TestVote_OutlastsASignalIfTheQuorumNeedsIt(t *testing.T) {
+	simulateEach(t, eitherRole, func(c *cluster, pick func(*cluster) *host) {
+		goes, stays, _ := c.loseServer(pick, settings{"leave_on_terminate": true})
+		goes.stop()
+		time.Sleep(time.Minute)
+		goes.start()
+		c.within(usual, stays.writes())
+	})
+}
+
+func TestGiveWay_AWholeClusterLeaves(t *testing.T) {
+	ways := map[string]func(*host) error{
+		"by command": func(h *host) error { return errors.Join(h.put("/v1/agent/leave", ""), <-h.exit) },
+		"by signal":  func(h *host) error { h.agent().Signals <- syscall.SIGTERM; return <-h.exit },
+	}
+	for name, apart := range map[string]time.Duration{"at once": 0, "overlapping": 2 * time.Second, "in turn": time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			simulateEach(t, ways, func(c *cluster, leave func(*host) error) {
+				c.prepare(3, 0)
+				each(c.servers, func(h *host) { h.set(settings{"leave_on_terminate": true}); h.start() })
+				c.within(usual, c.whole)
+				var leaving errgroup.Group
+				for _, h := range c.servers {
+					leaving.Go(func() error { return leave(h) })
+					time.Sleep(apart)
+				}
+				testutil.NoError(c.t, leaving.Wait())
+				for _, h := range c.servers {
+					testutil.Equal(c.t, h.logged("keeps its vote"), []string(nil))
+				}
+			})
+		})
+	}
+}
+
+// Without a roster nothing says that the former server will not return.
+func TestVote_DoctorsCommandEndsOneWithoutAHost(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.start(3, 0)
+		h := c.follower()
+		id, s := h.agent().ID(), c.next(h)
+		h.wipe()
+		h.set(settings{"server": false, "bootstrap_expect": 0})
+		h.start()
+		c.servers = slices.DeleteFunc(c.servers, func(other *host) bool { return other == h })
+		advised := s.mentions(problemsPath, "`berth operator raft remove-peer -id "+id+"`", true)
+		c.within(usual, advised, s.resolves("consul.service", ips(c.servers...)...))
+		each(c.servers, (*host).restart)
+		time.Sleep(time.Minute)
+		c.now(advised)
+		_, err := s.request("DELETE", "/v1/operator/raft/peer?id="+id, "")
+		testutil.NoError(c.t, err)
+		c.within(usual, c.allVote, s.mentions(problemsPath, "two servers vote", true))
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/text/plain"
 )
 
 // unhealthyAfter keeps a server that misses one heartbeat from being a problem.
@@ -149,6 +150,7 @@ type quorum struct {
 	voters    int
 	tolerance int
 	unhealthy []string // voters
+	strays    []string // the IDs of voters that belong to no host
 	explained bool     // another problem says why one of them is unhealthy
 }
 
@@ -158,13 +160,17 @@ func (f *Facts) quorum() (q quorum) {
 			continue
 		}
 		q.voters++
+		if s.Name == "" {
+			q.strays = append(q.strays, s.ID)
+			continue
+		}
 		explained := s.Diverged || f.isStale(s.Name) || !f.isAlive(s.Name)
 		if explained || !s.Healthy && f.Now.Sub(s.StableSince) > unhealthyAfter {
 			q.unhealthy = append(q.unhealthy, s.Name)
 			q.explained = q.explained || explained
 		}
 	}
-	q.tolerance = max(0, q.voters-len(q.unhealthy)-(q.voters/2+1))
+	q.tolerance = max(0, q.voters-len(q.unhealthy)-len(q.strays)-(q.voters/2+1))
 	return q
 }
 
@@ -212,9 +218,19 @@ func WantsVote(m berth.Member) bool {
 	return m.Status == berth.MemberAlive && m.Tags["nonvoter"] != "1"
 }
 
+// StrayVote describes a voter that belongs to no host.
+func StrayVote(id string) (why, remedy string) {
+	return "a vote belongs to no host, as after a server was installed again as a client",
+		"Run `berth operator raft remove-peer -id " + plain.Shell(id) + "` on a server. Then add a server in its place."
+}
+
 // tolerance reports a cluster that stops with the next failure. A lone server is a choice.
 func (f *Facts) tolerance() []Problem {
 	q := f.quorum()
+	if q.tolerance == 0 && len(q.strays) > 0 {
+		why, remedy := StrayVote(q.strays[0])
+		return []Problem{KindNoFailureTolerance.New(Problem{Datacenter: f.Datacenter, Why: why, Remedy: remedy})}
+	}
 	if q.tolerance > 0 || q.explained || q.voters < 2 || len(q.unhealthy) == 0 && f.awaitsPromotion() {
 		return nil
 	}

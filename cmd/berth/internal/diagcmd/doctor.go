@@ -137,7 +137,8 @@ func noteFailedProofs(e *cli.Env) {
 	}
 }
 
-// noteMissingVotes names the running servers whose promotion is overdue. The cluster works without them, so this is no problem.
+// noteMissingVotes names the running servers whose promotion is overdue, and the votes that belong to no host. The cluster
+// works all the same, so this is no problem.
 func noteMissingVotes(e *cli.Env) {
 	ctx, cancel := context.WithTimeout(e.Ctx, statusTimeout)
 	defer cancel()
@@ -150,6 +151,12 @@ func noteMissingVotes(e *cli.Env) {
 		joining := time.Since(state.Servers[m.Tags["id"]].StableSince) < problems.PromotedWithin
 		if ownDatacenter && mayVote && !joining && !slices.Contains(state.Voters, m.Tags["id"]) {
 			e.Errorf("Note: the server %s runs, but has no vote. If this lasts, run `berth health` there.", plain.Line(m.Name))
+		}
+	}
+	for _, id := range state.Voters {
+		if state.Servers[id].Name == "" && state.FailureTolerance > 0 { // else it is a problem
+			why, remedy := problems.StrayVote(id)
+			e.Errorf("Note: %s. %s", why, remedy)
 		}
 	}
 }
