@@ -64,6 +64,7 @@ type Cluster struct {
 	Ping             Ping
 	KeyListed        bool // the key of the request is that of this node
 	KeyRevoked       bool
+	NameOfServer     bool // the roster lists a server under the new host's name
 }
 
 // Founding is what the first server of another datacenter needs.

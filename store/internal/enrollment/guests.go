@@ -164,6 +164,8 @@ func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll
 	if roster := e.cfg.Credentials.Roster(); roster != nil {
 		out.HostCertificates, out.OwnCertificates = true, false
 		out.KeyListed, out.KeyRevoked = keyStatus(roster, host)
+		former, _ := roster.Named(host.Datacenter, host.Node)
+		out.NameOfServer = former.Server
 		out.Ping, _ = enroll.NewPing(e.cfg.Directory.LAN.Keys()[0]) // gossip has validated the key
 	} else {
 		out.Keys = plain.Each(e.cfg.Directory.LAN.Keys(), base64.StdEncoding.EncodeToString)

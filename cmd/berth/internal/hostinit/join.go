@@ -170,7 +170,7 @@ func (j *joiner) planJoin(ctx context.Context, t jointoken.Token) (*plan, error)
 	case p.federation != nil:
 		p.file = j.host.file
 	default:
-		j.noteRole()
+		j.noteRole(c)
 		p.file = j.host.withRole(j.host.file, j.server, 0)
 	}
 	return p, j.planSettings(ctx, p, t, c, routed)

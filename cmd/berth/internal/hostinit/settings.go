@@ -131,9 +131,14 @@ func (j *joiner) checkSettings(c enroll.Cluster, enters bool) error {
 	return errors.Join(errs...)
 }
 
-// noteRole warns if a join makes a client of a host that the user has configured as a server. It is no refusal,
-// because the package's file, which users edit, sets server on every host. Its lone server needs no warning.
-func (j *joiner) noteRole() {
+// noteRole warns if a join makes a client of a former server, or of a host that the user has configured as one. It is no
+// refusal, because the package's file, which users edit, sets server on every host. Its lone server needs no warning.
+func (j *joiner) noteRole(c enroll.Cluster) {
+	if c.NameOfServer && !j.server {
+		j.host.say("Warning: %s was a server, but without -server it joins as a client, which has no vote. "+
+			"To make it a server again, repeat the command with -server.", j.host.cfg.Node.Name)
+		return
+	}
 	value, source := j.host.cfg.UserSetting("server")
 	expect, _ := j.host.cfg.UserSetting("bootstrap_expect")
 	packaged := filepath.Base(source) == "berth.yaml" && expect == "1"

@@ -115,3 +115,22 @@ func TestRecover_NamesTheAgentsCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestJoin_SaysThatTheHostWasAServer(t *testing.T) {
+	t.Parallel()
+	newSite(t).simulate(t, func(a, b *simHost) {
+		pair(b, a, true)
+		token := b.joinToken()
+		a.stop()
+		testutil.NoError(a.t, os.RemoveAll(a.root))
+		a.install().up()
+		for server, warns := range map[bool]bool{false: true, true: false} {
+			r := a.run(func(ctx context.Context, o Options) error {
+				o.DryRun = true
+				return initJoin(token, server)(ctx, o)
+			}, nil)
+			testutil.NoError(a.t, r.err)
+			testutil.Equal(a.t, strings.Contains(r.out.String(), "a was a server"), warns)
+		}
+	})
+}
