@@ -18,11 +18,11 @@ import (
 // converged returns nil if nothing shows that there ever was a fault.
 func (s *schedule) converged() error {
 	for _, dc := range s.datacenters {
-		if err := dc.allVote(); err != nil {
+		if err := errors.Join(dc.allVote(), dc.tellsTolerance(dc.servers())); err != nil {
 			return err
 		}
 	}
-	for _, check := range []func(*host) error{s.knowsMembers, listsInstances, equalsLeader, resolvesNames, isHealthy, s.isFederated} {
+	for _, check := range []func(*host) error{s.knowsMembers, listsInstances, listsServers, equalsLeader, resolvesNames, isHealthy, s.isFederated} {
 		for _, h := range s.members() {
 			if err := check(h); err != nil {
 				return fmt.Errorf("%s: %w", h, err)

@@ -5,6 +5,7 @@
 // rotation, a restore, a second datacenter, a loss of data, a recovery, a trial of a backup, an old disk) with faults
 // that overlap it and each other. Clients work all the while, in each datacenter. Some steps have disks whose fsync takes
 // 300 ms, a host that changes a service ten times a second, or a host that stays away until gossip has reaped it.
+// In one step a server leaves, is removed, or is installed again in either role, while another is dead or cut off.
 // A schedule passes if:
 //
 //   - keys and consistent catalog reads are linearizable;
@@ -18,6 +19,8 @@
 //   - after a busy or a reaped host has returned, and after the last step, each healthy instance is in every host's DNS
 //     and in ?passing within 15 s of the faults' end, under load; on slow disks an election may take a minute before that;
 //   - a majority that needs a reaped server, and in the end each majority, has a leader that commits within 10 s;
+//   - after a leave or a removal, refused or not, the remaining servers commit without the absent one;
+//   - then, and in the end, status and doctor have the real failure tolerance;
 //   - every operation succeeds once the faults are over, and no handler hangs;
 //   - after a recovery every host of the roster is back, or a finding names it with a command that brings it back;
 //   - after a mistaken recovery all sides report the fork first, and its remedies leave one cluster, with each acknowledged

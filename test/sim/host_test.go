@@ -47,8 +47,9 @@ type process struct {
 	dns        *dnsproxy.Server
 	liveDNS    *dnsproxy.Server // see resolveLive
 	enrollment *store.Enrollment
+	stopAgent  context.CancelFunc
 	fatal      atomic.Bool // it has called Config.Fatal
-	dismissed  atomic.Bool // a removal has stopped its agent
+	dismissed  atomic.Bool // a removal or a leave has stopped its agent
 	out        atomic.Bool // it has left after a removal
 
 	// At the last look of checkForward.
@@ -97,13 +98,14 @@ func (h *host) wire(p *process) {
 	s.Handle(api.InternalHandler())
 	p.enrollment = store.NewEnrollment(s, "consul")
 	p.ctx, p.api = h.Context(), api.Handler()
-	go p.run(s, local, store.NewDismissal(s, 0))
+	ctx, stop := context.WithCancel(p.ctx)
+	p.stopAgent = stop
+	go p.run(ctx, s, local, store.NewDismissal(s, 0))
 }
 
 // run keeps the host's service registered until the process ends, or the host is removed.
-func (p *process) run(s *store.Store, local *agent.Agent, dismissal *store.Dismissal) {
-	ctx, stop := context.WithCancel(p.ctx)
-	defer stop()
+func (p *process) run(ctx context.Context, s *store.Store, local *agent.Agent, dismissal *store.Dismissal) {
+	defer p.stopAgent()
 	stopped := make(chan error, 1)
 	go func() { stopped <- local.Run(ctx) }()
 	select {
@@ -111,7 +113,7 @@ func (p *process) run(s *store.Store, local *agent.Agent, dismissal *store.Dismi
 	case mayLeave := <-dismissal.Watch(ctx):
 		p.dismissed.Store(true)
 		marked := dismissal.Mark() == nil
-		stop()
+		p.stopAgent()
 		if err := <-stopped; err == nil && mayLeave {
 			ctx, cancel := context.WithTimeout(p.ctx, 15*time.Second)
 			defer cancel()

@@ -60,6 +60,7 @@ func newPlan(seed uint64) plan {
 		insert(longAbsence)
 		p.reapAfter = earlyReap
 	}
+	insert(voteChanges[seed/2%uint64(len(voteChanges))]) // each of fixedSeeds gets another
 	return p
 }
 
@@ -86,7 +87,7 @@ func TestPlan_FixedSeedsHaveEveryKindOfStep(t *testing.T) {
 func missingFrom(seeds []uint64) []string {
 	const compaction = "compaction"
 	names := []string{compaction, addDatacenter.name, busyOutage.name, longAbsence.name}
-	for _, op := range operations {
+	for _, op := range slices.Concat(operations, voteChanges) {
 		names = append(names, op.name)
 	}
 	for _, f := range slices.Concat(faults, strains) {

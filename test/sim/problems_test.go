@@ -54,8 +54,10 @@ func (r reports) Report(_ context.Context, node string) (*problems.Report, error
 	return r[node], holds(r[node] != nil, "it is down")
 }
 
-func (dc *datacenter) problems() ([]problems.Problem, error) {
-	leader, all := dc.leader(), reports{}
+func (dc *datacenter) problems() ([]problems.Problem, error) { return dc.problemsAt(dc.leader()) }
+
+func (dc *datacenter) problemsAt(leader *host) ([]problems.Problem, error) {
+	all := reports{}
 	if !leader.leads() {
 		return nil, berth.ErrNoLeader
 	}

@@ -102,15 +102,6 @@ func (s *schedule) checkMajorities(dc *datacenter) {
 // checkElection fails unless one of the servers soon leads and commits a write. They must reach no other server.
 func (s *schedule) checkElection(majority []*host) {
 	began := time.Now()
-	s.within(electedWithin, fmt.Sprint("elect a leader among ", majority), func() error {
-		leaders := those(majority, (*host).leads)
-		if len(leaders) == 0 {
-			return berth.ErrNoLeader
-		}
-		ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
-		defer cancel()
-		_, err := leaders[0].call(ctx, http.MethodPut, "/v1/kv/elected", s.now())
-		return err
-	})
+	s.within(electedWithin, fmt.Sprint("elect a leader among ", majority), func() error { return s.commits(majority) })
 	s.note("%s have a leader after %v", majority, time.Since(began))
 }

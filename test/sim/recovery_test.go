@@ -178,6 +178,9 @@ func (s scene) promote() {
 		return holds(len(stale) == 0, fmt.Sprint(stale, " have another primary datacenter"))
 	})
 	s.insist("adopt", former.leader, func(ctx context.Context, server *store.Store) error { return server.ACLAdopt(ctx) })
+	for _, dc := range s.datacenters { // as the manual says, since an older backup names the former primary datacenter
+		s.saveSnapshot(dc)
+	}
 }
 
 func holds(ok bool, otherwise string) error {

@@ -183,28 +183,30 @@ func (s *schedule) within(limit time.Duration, what string, done func() error) {
 	}
 }
 
-// insist repeats an operator's command until it succeeds. Faults go on while it runs, and may end its host.
+// insist repeats an operator's command until it succeeds.
 func (s *schedule) insist(what string, at func() *host, command func(context.Context, *store.Store) error) {
 	s.t.Helper()
-	s.await(what, func() error {
-		h := at()
-		if !h.Running() {
-			return fmt.Errorf("%s is down", h)
-		}
-		ctx, cancel := context.WithTimeout(h.Context(), patience)
-		defer cancel()
-		result, server := make(chan error, 1), h.Store
-		go func() { result <- command(ctx, server) }()
-		for len(result) == 0 && ctx.Err() == nil {
-			s.sleep(tick)
-		}
-		err := ctx.Err()
-		if len(result) > 0 {
-			err = errors.Join(err, <-result)
-		}
-		h.config().Logger.Info("=== "+what, "err", err)
-		return err
-	})
+	s.await(what, func() error { return s.attempt(what, at(), command) })
+}
+
+// attempt runs an operator's command once. Faults go on while it runs, and may end its host.
+func (s *schedule) attempt(what string, h *host, command func(context.Context, *store.Store) error) error {
+	if !h.Running() {
+		return fmt.Errorf("%s is down", h)
+	}
+	ctx, cancel := context.WithTimeout(h.Context(), patience)
+	defer cancel()
+	result, server := make(chan error, 1), h.Store
+	go func() { result <- command(ctx, server) }()
+	for len(result) == 0 && ctx.Err() == nil {
+		s.sleep(tick)
+	}
+	err := ctx.Err()
+	if len(result) > 0 {
+		err = errors.Join(err, <-result)
+	}
+	h.config().Logger.Info("=== "+what, "err", err)
+	return err
 }
 
 func between(rnd *rand.Rand, low, high time.Duration) time.Duration {
