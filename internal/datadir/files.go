@@ -146,6 +146,11 @@ var (
 		Mode: 0o600, Version: 1, header: "berth-dismissed %d\n", corrupt: replace, newer: preserve,
 		recovery: "the problems are listed again",
 	})
+	LostServices = register(Spec{
+		Name: "lost-services.json", purpose: "API registrations that were lost with the former data directory", since: "0.7.0",
+		Mode: 0o600, Version: 1, versionKey: "Version", corrupt: replace, newer: preserve,
+		recovery: "the services are no longer listed",
+	})
 	Standby = register(Spec{
 		Name: "standby.json", purpose: "the standby's forwarding rules, always in /var/lib/berth", since: "0.4.0",
 		Mode: 0o600, Version: 1, versionKey: "Version", corrupt: replace, newer: replace,
