@@ -104,6 +104,20 @@ func (c certificates) RightsOfHash(ctx context.Context, hash string) (*acl.Right
 	return c.Certificates.RightsOfHash(ctx, hash)
 }
 
+// comparedCatalog is agent.Catalog. It shows the reporter what anti-entropy is about to remove.
+type comparedCatalog struct {
+	*store.Store
+	daemon *daemon // its reporter is made after the agent
+}
+
+func (c comparedCatalog) NodeState(ctx context.Context, node string) (*berth.NodeServices, error) {
+	remote, err := c.Store.NodeState(ctx, node)
+	if err == nil {
+		c.daemon.reporter.FindLost(remote.Services)
+	}
+	return remote, err
+}
+
 // reported is hostreport.Store.
 type reported struct{ *store.Store }
 

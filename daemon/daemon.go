@@ -95,6 +95,7 @@ type daemon struct {
 
 	monitor  *problems.Monitor
 	reporter *hostreport.Reporter
+	lost     *problems.LostServices
 	peers    *problemrpc.Peers
 	notifier *notify.Notifier
 	backups  *backup.Scheduler
@@ -207,12 +208,14 @@ var addProcessor = sync.OnceFunc(func() { runtime.GOMAXPROCS(runtime.GOMAXPROCS(
 
 // open makes all parts and binds all listeners; nothing runs yet.
 func (d *daemon) open(ctx context.Context) (err error) {
+	isNew := d.cfg.Store.SetUpByInit && isNewDataDir(d.cfg.Node.DataDir) // before the store saves a node ID
 	if err = d.openStore(); disk.Full(err) {
 		err = d.awaitRoom(ctx, err)
 	}
 	if err != nil {
 		return err
 	}
+	d.lost = problems.LoadLostServices(d.cfg.Node.DataDir, isNew, d.part("problems"))
 	advertised.Save(d.cfg, d.log)
 	if err = d.openAgent(); err != nil {
 		return err
@@ -285,7 +288,7 @@ func (d *daemon) openDefinitions() error {
 
 func (d *daemon) openAgent() (err error) {
 	c := agentConfig(d.cfg, d.part("agent"), d.store)
-	c.ExitCause = d.exitCause
+	c.Catalog, c.ExitCause = comparedCatalog{d.store, d}, d.exitCause
 	if c.CheckTLS, err = tlsconfig.ForChecks(d.cfg, d.rpc); err != nil {
 		return err
 	}

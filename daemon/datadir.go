@@ -26,6 +26,14 @@ func resolveDataDir(cfg *options.Config) error {
 	return nil
 }
 
+// isNewDataDir reports whether the host has neither a node ID nor API registrations. Neither shows a loss by itself:
+// `berth init` replaces the node ID of hosts with data too, and a host that never used the API has no journal.
+func isNewDataDir(dir string) bool {
+	_, noID := os.Stat(datadir.NodeID.In(dir).Path)
+	_, noJournal := os.Stat(datadir.ServiceJournal.In(dir).Path)
+	return noID != nil && noJournal != nil
+}
+
 // withRecoveryHint adds the remedy to the error of an agent whose files `berth recover` has changed only in part.
 func withRecoveryHint(err error, dataDir string) error {
 	if _, unmarked := os.Stat(datadir.RecoveryBegun.In(datadir.Current(dataDir)).Path); err == nil || unmarked != nil {

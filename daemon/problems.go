@@ -15,7 +15,7 @@ import (
 // openProblems makes the list of problems, and the parts that feed it or act on it.
 func (d *daemon) openProblems() (err error) {
 	node := d.cfg.Node.Name
-	d.reporter = &hostreport.Reporter{Options: d.cfg, Store: reported{d.store}, Agent: d.agent, Listeners: d.listeners}
+	d.reporter = &hostreport.Reporter{Options: d.cfg, Store: reported{d.store}, Agent: d.agent, Listeners: d.listeners, Lost: d.lost}
 	if d.reporter.Dismissals, err = problems.LoadDismissals(d.cfg.Node.DataDir, d.part("problems")); err != nil {
 		return err
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"berth"
+	"berth/internal/problems"
 	"berth/internal/testkit/testutil"
 )
 
@@ -60,6 +62,26 @@ func TestServices_RegisterADevice(t *testing.T) {
 	a.run("service", "register").mustSay(t, noCommand, "`berth services register`")
 	a.run("services", "deregister", "nas").mustSay(t, 1, "deregister -id nas")
 	a.run("services", "deregister", "-name", "nas").mustSay(t, 0, "Deregistered")
+}
+
+func TestServices_TheCommandForALostOneRegistersTheSame(t *testing.T) {
+	a := startLiveWith(t, "", "-dev")
+	registered := func() *berth.ServiceInstance {
+		s := a.entries("nas")[0].Service
+		s.CreateIndex, s.ModifyIndex = 0, 0
+		return s
+	}
+	for _, flags := range [][]string{
+		{"-socket", "/run/a b.sock"},
+		{"-address", "::1", "-port", "5000", "-hosts", "nas.lan,*.nas.lan", "-tag", "-h", "-tag", "it's `a`,$b", "-tag", "",
+			"-meta", "note=a=b c", "-tagged-address", "vpn=[::1]:81", "-tagged-address", "wan_ipv6=[::1]:82"},
+	} {
+		a.want(append([]string{"services", "register", "-name", "nas", "-id", "nas-1"}, flags...)...)
+		before := registered()
+		a.want("services", "deregister", "-id", "nas-1")
+		a.want(testutil.ShellWords(t, "bash", problems.RegisterCommand(before))[1:]...)
+		testutil.Equal(t, registered(), before)
+	}
 }
 
 func TestServices_NotesOnADevice(t *testing.T) {

@@ -94,7 +94,7 @@ const inOrder = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd'
 
 /** @param {Problem} problem */
 function dismissButton(problem) {
-  const onHost = ['crash', 'open-api'].includes(problem.Kind);
+  const onHost = ['crash', 'open-api', 'service-lost'].includes(problem.Kind);
   const until = onHost ? '' : `, until you run: berth doctor -undismiss ${problem.ID}`;
   const confirm = () => ask(
     'Dismiss this problem',

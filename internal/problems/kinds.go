@@ -179,6 +179,10 @@ var (
 	kindFailedStart = declare("crash/start", row{severity: Warning,
 		what:   "Container $container failed to start on $node",
 		remedy: "Repair what Docker's error names. " + crashRemedy})
+	KindServiceLost = declare("service-lost", row{severity: Warning, dismissible: true,
+		what:      "$node has lost the registration of $service",
+		remedy:    "If you no longer need it there, run `berth doctor -dismiss $id`.",
+		openWhile: "a host lacks a service that the API had registered before it [lost its data](../recovery.md#register-devices-again)"})
 	KindMisspeltLabel = declare("misspelt-label", row{severity: Warning, topic: "container",
 		what:      "Container $container has a misspelt label",
 		remedy:    labelRemedy,

@@ -2,7 +2,7 @@
 // and its clients' DNS lookups. `berth health` shows the findings, and the leader merges the reports of all hosts.
 //
 // The package reads the components and the host's resolver settings, and resolves names through the agent's DNS. It changes
-// nothing, except that Dismiss saves a dismissal or makes the registrator forget a crash.
+// nothing, except that it saves dismissals, forgets lost services, and makes the registrator forget a crash.
 package hostreport
 
 import (
@@ -45,6 +45,7 @@ type Store interface {
 // Agent syncs the host's services to the catalog.
 type Agent interface {
 	Overdue(serviceID string) bool
+	ServicesWithID(id string) []*berth.ServiceInstance
 	WatchEntries() <-chan struct{}
 }
 
@@ -84,6 +85,7 @@ type Reporter struct {
 	Backups    interface{ Failure() error }
 	Listeners  *dnslisten.Listeners
 	Reloader   *reload.Reloader
+	Lost       *problems.LostServices
 	Dismissals *problems.Dismissals              // those that this host stores
 	Warnings   func() problems.DismissedWarnings // those that the servers store
 
@@ -142,6 +144,8 @@ func (h *Reporter) diskFindings() (list []problems.Finding) {
 func (h *Reporter) Report() *problems.Report {
 	node, r := h.Options.Node.Name, &problems.Report{NoUDP: h.Store.FailedUDPProbes()}
 	r.Add(node, h.Findings())
+	lost, _ := h.Lost.Problems(node)
+	r.Problems = append(r.Problems, lost...)
 	r.Unreachable = h.Store.Unreachable()
 	if h.Docker != nil {
 		r.Crashes, r.Bridges = h.Docker.Crashes(), h.Docker.Bridges()
@@ -187,6 +191,7 @@ func (h *Reporter) Run(ctx context.Context) error {
 		if h.Docker != nil {
 			containers = h.Docker.Watch()
 		}
+		h.Lost.Forget(h.isRegistered)
 		h.changed.Fire() // only now, so that no event falls between the report and the wait
 		select {
 		case <-ctx.Done():
@@ -197,6 +202,15 @@ func (h *Reporter) Run(ctx context.Context) error {
 		case <-reloaded:
 		}
 	}
+}
+
+// FindLost gets the catalog's services of this node before each anti-entropy run.
+func (h *Reporter) FindLost(inCatalog []*berth.ServiceInstance) {
+	h.Lost.Compare(inCatalog, h.isRegistered)
+}
+
+func (h *Reporter) isRegistered(s *berth.ServiceInstance) bool {
+	return len(h.Agent.ServicesWithID(s.ID)) > 0
 }
 
 // findShadows looks up the names that containers may hide, until ctx ends.
@@ -210,9 +224,11 @@ func (h *Reporter) findShadows(ctx context.Context) {
 	}
 }
 
-// Dismiss closes the problem with this ID: it forgets a crash, and accepts this host's findings of that kind for good.
+// Dismiss closes the problem with this ID: it forgets a crash or a lost service, or accepts this host's findings of that
+// kind for good.
 func (h *Reporter) Dismiss(id string) error {
 	defer h.changed.Fire()
+	h.Lost.Forget(func(s *berth.ServiceInstance) bool { return problems.LostService(h.Options.Node.Name, s).ID == id })
 	r := h.Report()
 	for _, c := range r.Crashes {
 		if c.ID(h.Options.Node.Name) == id {

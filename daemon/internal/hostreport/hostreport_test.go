@@ -45,6 +45,8 @@ func (h *host) Crashes() []problems.Crash       { return h.crashes }
 func (h *host) DismissCrash(string)             { h.crashes = nil }
 func (h *host) Watch() <-chan struct{}          { return h.containers.Wait() }
 
+func (h *host) ServicesWithID(string) []*berth.ServiceInstance { return nil }
+
 func (h *host) Explain(string) []berth.ContainerReport {
 	return []berth.ContainerReport{{Name: "shop-1", Named: []string{"shop", "cart", "shop"}}}
 }
@@ -62,7 +64,7 @@ func newReporter(t *testing.T) (*Reporter, *host) {
 		Warnings: func() problems.DismissedWarnings { return nil },
 		Options:  cfg, Sources: []problems.Source{h}, Store: h, Agent: h, DNS: h, Docker: h, Explainer: h, Backups: h,
 		Listeners: &dnslisten.Listeners{Options: cfg}, Reloader: reload.New(reload.Config{Log: log, AtStart: cfg}),
-		Dismissals: dismissals,
+		Dismissals: dismissals, Lost: problems.LoadLostServices("", false, log),
 	}, h
 }
 
