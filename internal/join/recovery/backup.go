@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/disk"
 	"berth/internal/join/clusterid"
@@ -26,6 +27,8 @@ type Backup struct {
 
 	Roster *hostcert.Roster // nil without host certificates
 	Hosts  []string         // addresses of the agents in its catalog, without ports
+
+	OnServers []*berth.ServiceInstance // the instances that its servers had
 
 	Replaces []string // the IDs that the cluster is known to have had
 }

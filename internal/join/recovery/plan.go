@@ -9,6 +9,7 @@ import (
 
 	"berth/internal/datadir/backupfile"
 	"berth/internal/join/clusterid"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 )
 
@@ -73,7 +74,15 @@ func (b Backup) Decide(s Survey) (Plan, error) {
 		age = fmt.Sprintf("%s, %v ago", b.Time.Local().Format("2006-01-02 15:04 MST"), time.Since(b.Time).Round(time.Second))
 	}
 	p := s.plan(Restore, fmt.Sprintf("%s becomes the only server of %s, with the data of the backup.", s.Node, s.Datacenter),
-		"Lost: join tokens, and all changes of keys, ACLs and failovers since "+age+". Hosts register their services again.")
+		"Lost: join tokens, and all changes of keys, ACLs and failovers since "+age+". Hosts register their services again, "+
+			"except those of `berth services register` on a host that has lost its data. "+
+			"`berth doctor` names those once that host is back.")
+	for _, d := range b.OnServers {
+		if problems.IsManual(d) && !strings.EqualFold(d.Node, s.Node) {
+			p.add("If %s is gone for good, so is its service %s. To register that on another host, add its check to `%s`.",
+				plain.Line(d.Node), plain.Line(d.Name), problems.RegisterCommand(d))
+		}
+	}
 	if b.Roster != nil && s.Primary == s.Datacenter {
 		p.add("A host that was removed since then may be a member again.")
 	}

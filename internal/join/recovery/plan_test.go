@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"berth"
 	"berth/internal/join/hostcert"
 	"berth/internal/testkit/testutil"
 )
@@ -87,6 +88,18 @@ func TestBackup_Decide(t *testing.T) {
 			wantDecision(t, plan, err, c.step, c.says)
 		})
 	}
+}
+
+func TestBackup_NamesTheDevicesOfOtherServers(t *testing.T) {
+	b := Backup{OnServers: []*berth.ServiceInstance{
+		{Node: "a", ID: "consul", Name: "consul"},
+		{Node: "a", ID: "nas", Name: "nas", Address: "192.0.2.7"},
+		{Node: "a", ID: "web", Name: "web", Meta: map[string]string{berth.MetaSource: berth.SourceDocker}},
+		{Node: "NEW", ID: "printer", Name: "printer"}, // only its agent knows whether it is lost
+	}}
+	plan, err := b.Decide(seenFrom("new", "a.dc1:silent"))
+	wantDecision(t, plan, err, Restore, "If a is gone for good.*`berth services register -name nas -address 192.0.2.7`")
+	testutil.Equal(t, strings.Count(strings.Join(plan.Lines, " "), "-name"), 1)
 }
 
 func TestWatch_OutlastsARestartAndADeadLeader(t *testing.T) {

@@ -127,6 +127,10 @@ func ReadBackup(content []byte) (*recovery.Backup, error) {
 	for _, n := range membership.AgentNodes(r) {
 		b.Hosts, b.Datacenter = append(b.Hosts, n.Address), cmp.Or(b.Datacenter, n.Datacenter)
 	}
+	_, servers := r.Service(nil, berth.ConsulServiceName)
+	for _, srv := range servers {
+		b.OnServers = append(b.OnServers, r.NodeNamed(srv.Node.Name).Services...)
+	}
 	if b.Datacenter == "" {
 		return nil, errors.New("this snapshot is of a cluster that had only just started: use a later one")
 	}

@@ -3,9 +3,11 @@ package recoverer
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"berth"
 	"berth/internal/datadir"
 	"berth/internal/datadir/backupfile"
 	"berth/internal/testkit/testutil"
@@ -25,6 +27,8 @@ func TestFixtures_AScheduledBackupIsFoundAndRead(t *testing.T) {
 	testutil.Equal(t, []string{b.Datacenter, b.Primary, b.Cluster}, []string{"dc1", "dc1", "HIJ3APWHAZX4ZIJMECHCEUK23K"})
 	testutil.Equal(t, files[0].Series, backupfile.SeriesOf("s1", b.Cluster))
 	testutil.Equal(t, files[0].Time, b.Time.Truncate(time.Second))
+	testutil.Equal(t, slices.ContainsFunc(b.OnServers, func(s *berth.ServiceInstance) bool { return s.Node != "s1" }), false)
+	testutil.Equal(t, slices.ContainsFunc(b.OnServers, func(s *berth.ServiceInstance) bool { return s.ID == berth.ConsulServiceID }), true)
 	addresses := map[string]string{}
 	for _, h := range b.Roster.Hosts {
 		addresses[h.Node] = h.Gossip

@@ -13,6 +13,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/jointoken"
 	"berth/internal/join/recovery"
+	"berth/internal/problems"
 	"berth/internal/text/plain"
 )
 
@@ -126,7 +127,22 @@ func report(e *cli.Env, done hostinit.Recovered) error {
 		e.Printf("\nA host that has joined since the backup is not listed. If it does not return, it needs `berth init -join` too.")
 	}
 	printDatacenters(e, survey, done)
+	printLostServices(e, survey.Node, done.DataDir)
 	return nil
+}
+
+// printLostServices reads the agent's file, since the list of problems does not say whether it is complete yet.
+func printLostServices(e *cli.Env, node, dataDir string) {
+	for end := time.Now().Add(returnLimit); ; {
+		lost, pending := problems.LoadLostServices(dataDir, false, nil).Problems(node)
+		if !pending || time.Now().After(end) || backoff.Sleep(e.Ctx, 200*time.Millisecond) != nil {
+			for _, p := range lost {
+				e.Printf("")
+				e.Paragraph("", p.What+". "+p.Remedy)
+			}
+			return
+		}
+	}
 }
 
 func nodes(hosts []recovery.Host) string {

@@ -33,10 +33,11 @@ type RecoverOptions struct {
 // Recovered says how a recovery has ended.
 type Recovered struct {
 	Result
-	Step   recovery.Step
-	Admin  *client.Client  // at the admin socket, if Running
-	Former []recovery.Host // with the step Found, those of the lost cluster
-	NewID  bool            // other datacenters have pinned another cluster ID
+	Step    recovery.Step
+	Admin   *client.Client  // at the admin socket, if Running
+	Former  []recovery.Host // with the step Found, those of the lost cluster
+	DataDir string
+	NewID   bool // other datacenters have pinned another cluster ID
 
 	mark string // the file that says that it has not ended
 }
@@ -60,7 +61,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 	defer release()
 	r := &recoverer{host: h, replace: o.Replace}
 	plan, err := r.decide(ctx, o.File)
-	out := Recovered{Step: plan.Step, Admin: h.agent.Admin, mark: datadir.Recovering.In(h.dataDir).Path}
+	out := Recovered{Step: plan.Step, Admin: h.agent.Admin, DataDir: h.dataDir, mark: datadir.Recovering.In(h.dataDir).Path}
 	leads := errors.Is(err, recovery.ErrHasLeader) && h.agent.HasLeader(ctx)
 	if leads && h.cfg != nil { // a killed run may have left these
 		_ = hostfs.RemoveAll(filepath.Join(h.confDir, hostfs.StageDir))
