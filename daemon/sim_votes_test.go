@@ -213,6 +213,7 @@ func TestVote_NoRouteCostsTheQuorum(t *testing.T) {
 func TestVote_OutlastsASignalIfTheQuorumNeedsIt(t *testing.T) {
 	simulateEach(t, eitherRole, func(c *cluster, pick func(*cluster) *host) {
 		goes, stays, _ := c.loseServer(pick, settings{"leave_on_terminate": true})
+		c.within(usual, stays.writes())
 		goes.stop()
 		time.Sleep(time.Minute)
 		goes.start()
