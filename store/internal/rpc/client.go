@@ -30,6 +30,12 @@ type Client struct {
 	TLS     transport.TLS // nil: the server port is in clear text
 }
 
+// ResponseError is a response with an error status. Unlike a timeout or a broken connection, it says something about the peer.
+type ResponseError struct {
+	error
+	Status int
+}
+
 // CallJSON sends one internal request with JSON in both directions, once.
 func (c *Client) CallJSON(ctx context.Context, method, addr, path string, in, out any, limit time.Duration) error {
 	if addr == "" {
@@ -63,7 +69,7 @@ func (c *Client) CallJSON(ctx context.Context, method, addr, path string, in, ou
 		return RevokedError{Roster: resp.Header.Get(HeaderRoster)}
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("server %s answered %s: %s", addr, resp.Status, bytes.TrimSpace(b))
+		return ResponseError{fmt.Errorf("server %s answered %s: %s", addr, resp.Status, bytes.TrimSpace(b)), resp.StatusCode}
 	}
 	return json.Unmarshal(b, out)
 }

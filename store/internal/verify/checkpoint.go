@@ -18,12 +18,16 @@ const (
 	// PathDigest is the endpoint of ServeDigest.
 	PathDigest     = "/internal/store/digest"
 	checkpointWait = 5 * time.Second // for a follower to apply the entry
+
+	// statusLate says that a follower still applies entries, but gets them late, as on a bad network.
+	statusLate = http.StatusGatewayTimeout
 )
 
 // Checkpoints keeps this server's state at the last command.Verify, until the leader asks for
 // its digest. The zero value is ready.
 type Checkpoints struct {
 	last    atomic.Pointer[checkpoint]
+	served  atomic.Pointer[checkpoint] // the newest one when the previous request ended
 	reached signal.Broadcast
 }
 
@@ -60,9 +64,14 @@ func (c *Checkpoints) ServeDigest(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		digest, err = c.digestAt(r.Context(), index)
 	}
-	if err != nil {
+	last := c.last.Load()
+	catchesUp := c.served.Swap(last) != last && last.index < index
+	switch {
+	case err == nil:
+		rpc.WriteJSON(w, digest)
+	case catchesUp:
+		http.Error(w, err.Error(), statusLate)
+	default:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
 	}
-	rpc.WriteJSON(w, digest)
 }

@@ -39,7 +39,7 @@ const (
 	// most 1 % of a CPU.
 	verifyRest = 100
 
-	// maxMisses is how often in a row a living server may escape the comparison. One that is being
+	// maxMisses is how often in a row a server may respond without its digest. One that is being
 	// filled does so once or twice.
 	maxMisses = 3
 )
@@ -89,7 +89,7 @@ func New(cfg Config) *Verifier {
 	return &Verifier{log: cfg.Logger, cfg: cfg}
 }
 
-// miss counts the comparisons in a row that a living server has escaped.
+// miss counts the comparisons in a row in which a server has responded without its digest.
 type miss struct {
 	node, why string
 	count     int
@@ -175,13 +175,13 @@ func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
 	}
 	results := make([]berth.ServerVerification, len(servers))
 	digests := make([]stateDigest, len(servers))
+	errs := make([]error, len(servers))
 	var asking sync.WaitGroup
 	for i, srv := range servers {
 		results[i] = berth.ServerVerification{ID: srv.ID, Node: srv.Name, Leader: srv.ID == v.cfg.Self.ID}
 		asking.Go(func() {
-			var err error
-			if digests[i], err = v.digestFrom(ctx, srv, res.Index); err != nil {
-				results[i].Error = err.Error()
+			if digests[i], errs[i] = v.digestFrom(ctx, srv, res.Index); errs[i] != nil {
+				results[i].Error = errs[i].Error()
 			}
 		})
 	}
@@ -191,7 +191,7 @@ func (v *Verifier) Verify(ctx context.Context) (berth.Verification, error) {
 	}
 	compareDigests(results, digests)
 	v.remember(results)
-	v.countMisses(results)
+	v.countMisses(results, errs)
 	return berth.Verification{
 		ClusterID: v.cfg.Raft.ClusterID(), Index: res.Index, Servers: results, Problem: v.Problem().String(),
 	}, nil
@@ -260,10 +260,11 @@ func (v *Verifier) remember(results []berth.ServerVerification) {
 	}
 }
 
-func (v *Verifier) countMisses(results []berth.ServerVerification) {
+// countMisses ignores timeouts and broken connections, which prove nothing about a server's data.
+func (v *Verifier) countMisses(results []berth.ServerVerification, errs []error) {
 	now := map[string]miss{}
-	for _, r := range results {
-		if !missed(r) {
+	for i, r := range results {
+		if response, ok := errors.AsType[rpc.ResponseError](errs[i]); !ok || response.Status == statusLate {
 			continue
 		}
 		m := miss{since: time.Now()}
@@ -275,7 +276,7 @@ func (v *Verifier) countMisses(results []berth.ServerVerification) {
 	v.misses.Store(&now)
 }
 
-// NotCompared lists a problem for each server whose state stays unknown, by node name.
+// NotCompared lists a problem for each server that keeps responding without its digest, by node name.
 func (v *Verifier) NotCompared() map[string]problems.Finding {
 	out := map[string]problems.Finding{}
 	if misses := v.misses.Load(); misses != nil {

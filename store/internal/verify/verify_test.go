@@ -2,6 +2,7 @@ package verify
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -10,6 +11,7 @@ import (
 	"berth"
 	"berth/internal/testkit/testutil"
 	"berth/store/internal/membership"
+	"berth/store/internal/rpc"
 	"berth/store/internal/statetest"
 	"berth/store/state"
 )
@@ -54,17 +56,18 @@ func TestVerifier_AServerThatStaysUncomparedIsAProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var v Verifier
 		round := []berth.ServerVerification{
-			{ID: "1", Node: "stuck", Error: "no response"}, {ID: "2", Node: "down", Error: errServerDown.Error()}, {ID: "3"},
+			{ID: "1", Node: "stuck", Error: "no digest"}, {ID: "2", Node: "down", Error: errServerDown.Error()}, {ID: "3"},
 		}
+		errs := []error{rpc.ResponseError{Status: http.StatusServiceUnavailable}, errServerDown, nil}
 		for range maxMisses {
 			testutil.Equal(t, len(v.NotCompared()), 0)
-			v.countMisses(round)
+			v.countMisses(round, errs)
 			time.Sleep(verifyRetry)
 		}
 		testutil.Equal(t, len(v.NotCompared()), 1)
-		testutil.Equal(t, strings.Contains(v.NotCompared()["stuck"].Why, "no response"), true)
-		round[0].Error = ""
-		v.countMisses(round)
+		testutil.Equal(t, strings.Contains(v.NotCompared()["stuck"].Why, "no digest"), true)
+		round[0].Error, errs[0] = "", nil
+		v.countMisses(round, errs)
 		testutil.Equal(t, len(v.NotCompared()), 0)
 	})
 }
