@@ -2,12 +2,14 @@ package transport
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -67,7 +69,7 @@ func (t *Transport) secure(c net.Conn, first byte) (string, net.Conn, error) {
 	tc := tls.Server(portshare.Unread(c, first), cfg)
 	err := tc.Handshake()
 	if *isGuest {
-		if err != nil {
+		if err != nil && !interrupted(err) {
 			t.hints.warn(c.RemoteAddr(), "a host was refused: its join token is unknown, revoked or expired")
 		}
 		return protoGuest, tc, err
@@ -119,6 +121,14 @@ func keyMismatch(err error) bool {
 	return errors.As(err, &unknown) || (errors.As(err, &op) && op.Op == "remote error")
 }
 
+// interrupted reports whether a handshake has ended by a timeout or a broken connection, which proves nothing about credentials.
+func interrupted(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op == "read" || op.Op == "write"
+	}
+	return os.IsTimeout(err) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
 // derived is whether berth makes the certificates itself.
 func (t *Transport) derived() bool {
 	switch t.cfg.TLS.(type) {
@@ -133,7 +143,7 @@ func (h *hints) server(peer net.Addr, derived bool, err error) {
 		h.warn(peer, "a peer's certificate was not made from this cluster's key: compare its encrypt key with this agent's", "err", err)
 		return
 	}
-	if !derived {
+	if !derived && !interrupted(err) {
 		h.warn(peer, "a peer's TLS handshake failed: compare its tls.internal_rpc settings with this agent's", "err", err)
 		return
 	}
@@ -141,7 +151,7 @@ func (h *hints) server(peer net.Addr, derived bool, err error) {
 }
 
 func (h *hints) client(addr string, derived bool, err error) error {
-	if !derived {
+	if !derived && !interrupted(err) {
 		h.warn(hostAddr(addr), "no TLS connection to a server: compare the tls.internal_rpc settings", "err", err)
 		return fmt.Errorf("connect to %s: tls: %w", addr, err)
 	}
@@ -149,7 +159,7 @@ func (h *hints) client(addr string, derived bool, err error) error {
 		h.warn(hostAddr(addr), "a server's certificate was not made from this agent's key: compare the encrypt keys", "err", err)
 		return fmt.Errorf("connect to %s: its encrypt key differs from this agent's: %w", addr, err)
 	}
-	if errors.Is(err, io.EOF) {
+	if derived && errors.Is(err, io.EOF) {
 		h.warn(hostAddr(addr), "a server closed the TLS handshake: it may lack the encrypt key that this agent has")
 	}
 	return fmt.Errorf("connect to %s: tls: %w", addr, err)

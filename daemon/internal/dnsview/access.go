@@ -3,6 +3,7 @@ package dnsview
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -88,11 +89,12 @@ func (a *dnsAccess) find(ctx context.Context) *dnsRights {
 	defer cancel()
 	rights, err := a.store.Rights(ctx, secret)
 	if err != nil {
-		old, synced := a.now.Load(), a.view().Synced() // before the first sync no token is known
-		if synced && (old == nil || !old.reported) {
+		// Before the first sync no token is known, and servers that do not respond say nothing about it.
+		old, invalid := a.now.Load(), a.view().Synced() && errors.Is(err, berth.ErrACLNotFound)
+		if invalid && (old == nil || !old.reported) {
 			a.log.Error("the token for DNS is not valid, so that names of the catalog are answered with SERVFAIL: set another one with `berth acl set-agent-token dns`", "err", err)
 		}
-		return &dnsRights{secret: secret, reported: synced}
+		return &dnsRights{secret: secret, reported: invalid}
 	}
 	return &dnsRights{Rights: rights, secret: secret}
 }

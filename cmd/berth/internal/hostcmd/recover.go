@@ -193,9 +193,9 @@ func printDatacenters(e *cli.Env, s recovery.Survey, done hostinit.Recovered) {
 			e.Printf("\nThe primary datacenter, %s, does not respond. If it is lost for good, run `berth recover` here again.", name)
 			continue
 		}
-		e.Printf("\nNo server of %s responds. To rebuild it, run on one of its hosts `berth recover FILE` with its backup, or "+
-			"else `berth init -join TOKEN -datacenter %[1]s` with a token from `berth join-token create` here. To retire it, "+
-			"run here: berth remove -datacenter %[1]s", name)
+		e.Printf("\nNo server of %s responds. Start its servers, and check the link. Only if you know that they are lost for "+
+			"good, rebuild it: run on one of its hosts `berth recover FILE` with its backup, or else `berth init -join TOKEN "+
+			"-datacenter %[1]s` with a token from `berth join-token create` here. To retire it instead, run here: berth remove -datacenter %[1]s", name)
 	}
 	if done.NewID && slices.ContainsFunc(s.Servers, func(srv recovery.Server) bool { return srv.Datacenter != s.Datacenter }) {
 		e.Printf("\nThe backup is from before 0.4.0, and lacks the cluster's ID. So run on a server of each other "+
