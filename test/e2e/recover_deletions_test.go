@@ -24,12 +24,12 @@ const (
 		api POST query '{"Name": "old", "Service": {"Service": "web"}}'
 		for s in db cache; do api PUT catalog/register '{"Node": "rds", "Address": "10.9.0.9", "Service": {"Service": "'$s'"}}'; done`
 
-	// forkDump leaves out what differs between clusters.
-	forkDump = forkTools + `for path in acl/token/${U}1 acl/token/${U}2 acl/token/00000000-0000-0000-0000-000000000002 \
-			acl/policy/name/old acl/policy/name/new acl/role/name/old acl/role/name/new query/old/explain query/new/explain \
-			catalog/node/rds health/node/rds operator/autopilot/configuration; do
-			api GET "$path?pretty" 2>&1 | grep -vE '"(ID|Hash|CreateTime|.*Index)"'
+	// forkDump leaves out the ACLs, and what differs between clusters.
+	forkDump = forkTools + `for path in query/old/explain query/new/explain catalog/node/rds health/node/rds operator/autopilot/configuration; do
+			api GET "$path?pretty" 2>&1 | grep -vE '"(ID|.*Index)"'
 		done; berth kv get -recurse | sed /^berth-repeated/d; berth domain list; api GET 'failover?pretty' | grep '"Service"' || true`
+
+	aclDump = forkTools + "for path in tokens roles policies; do api GET acl/$path; done"
 )
 
 var reportFile = regexp.MustCompile(`\S+/differences.sh`)
@@ -55,8 +55,9 @@ func TestRecover_DeletionsAreTheOnlyWrites(t *testing.T) {
 	}
 	line := a.serverLine()
 	b.refuses(atTerminal("stty cols 400; "+line, "n"), "(?s)lacks: 1 revoked token.*Nothing was changed")
-	testutil.Equal(t, regexp.MustCompile(`(?m)^berth \w+ \w+ \w+`).FindString(b.repeats(b.sh(line))), "berth acl token delete")
+	out := b.says(line, "(?s)stays revoked.*changes of this server: 1 deleted domain")
 	a.refuses(forkTools+"berth kv put -token ${U}a x y", "403")
-	a.sh("berth acl policy read -name later")
+	b.repeats(out)
+	a.sh("berth acl policy read -name later; berth acl policy read -name old; berth acl role read -name old")
 	testutil.Equal(t, a.sh(forkDump), want)
 }

@@ -24,7 +24,8 @@ func forked(t *testing.T, before string) (a, b *machine) {
 }
 
 func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
-	a, b := forked(t, "")
+	a, b := forked(t, forkTools+"berth acl token create -accessor ${U}1 -secret ${U}a -policy-name global-management")
+	b.sh(forkTools + "berth acl token delete -accessor-id ${U}1")
 	b.sh(`head -c 300000 /dev/urandom | berth kv put only -
 		mkdir /run/small; mount -t tmpfs -o size=64k tmpfs /run/small
 		cp -a /etc/berth /run/conf; mount -t tmpfs -o size=64k tmpfs /etc/berth; cp -a /run/conf/. /etc/berth`)
@@ -41,6 +42,7 @@ func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
 
 	b.importsFrom(b.sh(line))
 	a.sh("berth kv get only >/dev/null")
+	a.refuses(forkTools+"berth kv put -token ${U}a x y", "403")
 	a.await("berth doctor | grep -c exported || true", "^0")
 }
 

@@ -23,7 +23,7 @@ func TestRecover_TheReportSparesLaterChanges(t *testing.T) {
 		api PUT query/$(query old) '{"Name": "old", "Service": {"Service": "a"}}'; api PUT catalog/deregister '{"Node": "rds"}'
 		berth operator autopilot set-config -max-trailing-logs 88`)
 	want := a.sh(forkDump)
-	b.says(". "+reportFile.FindString(out), `^(Skipped.*\n){10}$`)
+	b.says(". "+reportFile.FindString(out), `^(Skipped.*\n){6}$`)
 	a.sh("berth kv get untouched; berth kv delete untouched")
 	testutil.Equal(t, a.sh(forkDump), want)
 }
@@ -35,14 +35,13 @@ func TestRecover_TheReportOfASecondServerRepeatsNothingTwice(t *testing.T) {
 	mend := c.cut()
 	c.sh("berth recover -yes")
 	a.await("berth kv put tree/1 1", "Success")
-	a.sh(forkTools + "berth acl token create -accessor ${U}1 -policy-name global-management; berth kv put ready yes")
+	a.sh("berth kv put ready yes")
 	b.await("berth kv get -stale ready", "yes")
 	mend()
 	line := c.serverLine()
 	a.repeats(a.sh(line))
-	c.sh(forkTools + "berth kv get tree/1; berth kv delete -recurse tr; berth acl token delete -accessor-id ${U}1")
+	c.sh("berth kv get tree/1; berth kv delete -recurse tr")
 	b.repeats(b.sh(line))
-	c.refuses(forkTools+"berth acl token read -accessor-id ${U}1", "40[34]")
 	c.refuses("berth kv get tree/1", "No key")
 }
 
@@ -56,32 +55,25 @@ func TestRecover_TheReportSparesWhatARestoreBroughtBack(t *testing.T) {
 	a.refuses("berth kv get deleted", "No key")
 }
 
-func TestRecover_TheReportRevokesAJoinToken(t *testing.T) {
+func TestRecover_TheJoinRevokesAJoinToken(t *testing.T) {
 	a, b := forked(t, "berth join-token create -quiet | berth kv put leaked -")
 	const revoke = "berth join-token revoke $(berth kv get leaked)"
 	b.sh(revoke)
-	b.repeats(b.says(a.serverLine(), "lacks: 1 revoked join token"))
+	b.says(a.serverLine(), "(?s)lacks: 1 revoked join token.*stays revoked")
 	a.refuses(revoke, "0 valid join tokens")
 }
 
-func TestRecover_TheReportWidensNoRights(t *testing.T) {
-	const tools = forkTools + `policy() { berth acl policy create -name $1 -rules "key \"x\" { policy = \"$2\" }"; }
-		token() { n=$1; shift; berth acl token create -accessor $U$n -secret c${U#b}$n "$@"; }
+func TestRecover_TheJoinRevokesOnlyTheCommonToken(t *testing.T) {
+	const tools = forkTools + `token() { berth acl token create -accessor $U$1 -secret $U$2 -policy-name global-management; }
+		revoke() { berth acl token delete -accessor-id $U$1; }
 		`
-	a, b := forked(t, tools+"policy all write; policy gone deny; policy late deny; token 1 -policy-name all")
-	b.sh(tools + `berth acl token delete -accessor-id ${U}1; berth acl token create -accessor ${U}1 -secret ${U}a -policy-name all
-		policy both deny; policy fresh read; berth acl role create -name limited -policy-name both
-		token 2 -policy-name all -policy-name both; token 3 -policy-name all -role-name limited
-		token 4 -policy-name all -policy-name gone; token 5 -policy-name all -policy-name late; token 6 -policy-name fresh`)
-	a.sh(tools + "policy both read; berth acl policy delete -name gone")
-	out := b.sh(a.serverLine())
-	a.sh(tools + "policy fresh write; berth acl policy delete -name late")
-	for range 2 {
-		b.repeats(out)
-		a.sh(tools + "berth kv put -token ${U}a x y")
-		for _, n := range "123456" {
-			a.refuses(tools+"berth kv put -token c${U#b}"+string(n)+" x y", "403")
-		}
+	a, b := forked(t, tools+"token 1 a; token 2 b")
+	b.sh(tools + "revoke 1; token 1 c; revoke 2")
+	a.sh(tools + "revoke 2; token 2 d")
+	b.repeats(b.says(a.serverLine(), `changes of this server: 1 token\.`))
+	a.sh(tools + "berth kv put -token ${U}d x y")
+	for _, secret := range "abc" {
+		a.refuses(tools+"berth kv put -token ${U}"+string(secret)+" x y", "403")
 	}
 }
 
@@ -91,7 +83,7 @@ func TestRecover_TheReportGoesOnAfterAFailure(t *testing.T) {
 	b.sh(create + `; berth acl policy create -name new; berth kv put .. dots; berth kv put z "it's \$(plain)"`)
 	out := b.sh(a.serverLine())
 	a.sh(create)
-	b.refuses(". "+reportFile.FindString(out), `Failed: prepared query "new"`)
+	b.refuses(". "+reportFile.FindString(out), `(?s)Failed: prepared query "new".*Failed entries: 1\n`)
 	testutil.Equal(t, a.sh("berth kv get ..; berth kv get z"), "dots\nit's $(plain)\n")
 	a.sh(forkTools + "api DELETE query/$(query new)")
 	b.repeats(out)
@@ -112,15 +104,4 @@ func TestRecover_TheReportCannotNameDeletionsForAnOlderRelease(t *testing.T) {
 	mend()
 	b.repeats(b.says(a.serverLine(), "(?s)upgrade its servers first.*has deleted are back"))
 	a.sh("berth kv get new")
-}
-
-func TestRecover_TheReportResumesAfterAnInterruption(t *testing.T) {
-	const each = forkTools + "for n in 1 2 3 4 5 6; do "
-	a, b := forked(t, each+"berth acl policy create -name p$n; done")
-	b.sh(each + `id=$(api GET acl/policy/name/p$n | grep -oE '[0-9a-f-]{36}'); berth acl policy update -id $id -name old$n
-		berth acl policy create -name p$n -rules 'key "x" { policy = "write" }'; berth acl token create -secret $U$n -policy-name p$n; done`)
-	out := b.sh(a.serverLine())
-	b.says(`sed '/^what=.token/q' `+reportFile.FindString(out)+" >/run/part; . /run/part", "^$")
-	b.repeats(out)
-	a.sh(each + "berth kv put -token $U$n x y; done")
 }

@@ -3,12 +3,13 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"berth/internal/testkit/testutil"
 )
 
-func TestRecover_TheReportRepeatsEachKindOfWrite(t *testing.T) {
+func TestRecover_TheReportHasEachKindOfWrite(t *testing.T) {
 	a, b := forked(t, forkData)
 	b.sh(forkTools + `berth acl policy create -name new -rules 'key "100%" { policy = "read" }' -valid-datacenter dc1
 		berth acl policy update -name old -rules 'key "a" { policy = "deny" }'
@@ -25,7 +26,10 @@ func TestRecover_TheReportRepeatsEachKindOfWrite(t *testing.T) {
 		berth operator autopilot set-config -max-trailing-logs 77; berth kv put tree/1 changed
 		berth kv put empty; printf 'a\0\377\n\n' | berth kv put -flags 7 -- "-it's \$(a) 100%?/../[b]" -`)
 	want := b.sh(forkDump)
-	b.repeats(b.sh(a.serverLine()))
-	a.refuses(forkTools+"berth kv put -token ${U}a x y", "403")
+	out := b.sh(a.serverLine())
+	acls := a.sh(aclDump)
+	report := b.repeats(out)
+	testutil.Equal(t, a.sh(aclDump), acls)
+	testutil.Equal(t, strings.Count(report, "which this file only lists\n#   {"), 7)
 	testutil.Equal(t, a.sh(forkDump), want)
 }

@@ -43,11 +43,11 @@ func TestFork(t *testing.T) {
 	stays.Await("getent hosts on-" + yields.Name + ".service.consul")
 	yields.Await("getent hosts on-" + stays.Name + ".service.consul")
 
-	t.Log("the report repeats what the cluster has not changed, and only once")
+	t.Log("the join revokes the token; the report repeats what the cluster has not changed, and only once")
 	report := regexp.MustCompile(`sh \S+/differences.sh`).FindString(join(yields))
+	stays.Refuses("berth kv put -token-file /shared/admin x y", "ACL not found")
 	stays.Sh("berth kv put later stays")
 	yields.Sh(report)
-	stays.Refuses("berth kv put -token-file /shared/admin x y", "ACL not found")
 	stays.Refuses("berth kv get gone", "No key")
 	stays.Sh("berth domain list 2>&1 | grep 'No domains'; berth kv get both | grep stays; berth kv get later | grep stays")
 	stays.Sh("berth kv get " + oddKey + " | grep . | cmp - /shared/big; berth kv delete " + oddKey)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 type item struct {
 	name, body     string
 	create, path   string // in the API
-	command        string // with the name, it repeats the deletion
+	command        string // with the name, it repeats the deletion; "": the join does
 	tried, deleted bool
 }
 
@@ -29,8 +30,7 @@ func (s scene) newItems() []*item {
 	domain := "d" + id[:8] + ".example.com"
 	return []*item{
 		{name: id, create: "/v1/acl/token", path: "/v1/acl/token/" + id,
-			command: "berth acl token delete -accessor-id ",
-			body:    fmt.Sprintf(`{"AccessorID": %q, "Local": true, "Policies": [{"ID": %q}]}`, id, berth.ACLManagementID)},
+			body: fmt.Sprintf(`{"AccessorID": %q, "Local": true, "Policies": [{"ID": %q}]}`, id, berth.ACLManagementID)},
 		{name: id + "/k", create: "/v1/kv/" + id + "/k", path: "/v1/kv/" + id + "?recurse",
 			command: "berth kv delete "},
 		{name: domain, create: "/v1/domain/" + domain, body: "{}", path: "/v1/domain/" + domain,
@@ -67,7 +67,7 @@ func (s scene) deleteEverywhere(all deletions) {
 	}
 }
 
-// accountFor checks that the report of a server that gives way has its deletions, and none that nobody has made.
+// accountFor checks that a server that gives way repeats its deletions, and none that nobody has made.
 func (s scene) accountFor(all deletions, h *host, since uint64, found recovery.Salvage) {
 	report := strings.Join(found.Report, "\n") + "\n"
 	report = regexp.MustCompile(`-cas -modify-index \d+ `).ReplaceAllString(report, "")
@@ -76,7 +76,11 @@ func (s scene) accountFor(all deletions, h *host, since uint64, found recovery.S
 	shared := since >= planned.Index // not with a new cluster, or a server that lagged
 	for owner, items := range all {
 		for _, x := range items {
-			switch named := strings.Contains(report, "\n"+x.command+x.name+" || fail\n"); {
+			named := strings.Contains(report, "\n"+x.command+x.name+" || fail\n")
+			if x.command == "" {
+				named = slices.ContainsFunc(found.Revoked, func(t recovery.Row) bool { return t.Key == x.name })
+			}
+			switch {
 			case shared && owner == h && x.deleted && !named:
 				s.t.Errorf("%s saves %v, and its report lacks %s%s:\n%s", h, found.Writes, x.command, x.name, report)
 			case named && !x.tried:

@@ -88,9 +88,10 @@ func When(p clusterid.Point) string {
 
 // Salvage is a server's data in the forms that commands read.
 type Salvage struct {
-	Writes Writes
-	Report []string          // for each difference, a shell comment and the commands that repeat it
-	Files  map[string][]byte // by name; none that would be empty
+	Writes  Writes
+	Revoked []Row             // the other side's tokens that this side has deleted, each with its Kind in Writes
+	Report  []string          // for each difference, a shell comment and the commands that repeat it
+	Files   map[string][]byte // by name; none that would be empty
 }
 
 // PendingFile marks raft files that await their export. One that is older than ExportTime is a problem.

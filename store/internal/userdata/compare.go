@@ -111,7 +111,7 @@ func (s Server) changes(r *state.Reader, other recovery.Baseline) (list []row) {
 		}
 	}
 	for id, theirs := range other.Rows {
-		common := theirs.Hash != "" && theirs.Predates(min(other.Since, r.Index())) // this server may have lagged
+		common := theirs.Hash != "" && theirs.Predates(other.Since) && r.Index() >= other.Since // a server that lagged has deleted nothing
 		if common && !present[id] && inherits(r, theirs.Kind, other.Since) {
 			list = append(list, row{Row: theirs, difference: deleted})
 		}

@@ -17,26 +17,11 @@ import (
 // side's other servers up to which index they must bring nothing back.
 func frame(entries []string, cluster string, since, last uint64) []string {
 	key := plain.Shell("kv/berth-repeated-1/" + url.PathEscape(cluster))
-	head := fmt.Sprintf("since=%d; marks=%s\napi GET %[2]s'?raw'; repeated=0${out%% *}", since, key)
-	tail := fmt.Sprintf("\nif $failed; then exit 1; elif unrepeated %d; then api PUT %s %[1]d; fi", last, key)
-	return slices.Concat([]string{head}, entries, []string{tail})
+	return slices.Concat([]string{fmt.Sprintf("since=%d; mark=%s", since, key)}, entries, []string{fmt.Sprint("\nfinish ", last)})
 }
 
-// report ends with the other side's new tokens.
-func (s Server) report(r *state.Reader, changes []row, other recovery.Baseline) []string {
-	var theirs []string
-	for _, x := range other.Rows {
-		if x.Kind == tokens && other.Since > 0 && !x.Predates(other.Since) {
-			theirs = append(theirs, fmt.Sprintf("# token %q, new on the other side; if this side has revoked a copy of it:\n#   %s",
-				cmp.Or(x.Name, x.Key), row{Row: x}.deletion()))
-		}
-	}
-	slices.Sort(theirs)
-	return append(plain.Each(changes, func(x row) string { return s.entry(r, x, other) }), theirs...)
-}
-
-// entry names a change, followed by the commands that repeat it. These are comments if they would undo a
-// change of the other side, except that a revocation always stands.
+// entry names a change, followed by the commands that repeat it. These are comments if they would undo a change of the
+// other side. They are also comments for ACLs, where one change can widen the permissions of other tokens.
 func (s Server) entry(r *state.Reader, x row, other recovery.Baseline) string {
 	if x.Kind == "" || x.Kind == deletions {
 		return fmt.Sprintf("# deletion of %s: compare with %s", plain.Line(cmp.Or(x.Key, "an unnamed object")), recovery.SnapshotFile)
@@ -48,11 +33,16 @@ func (s Server) entry(r *state.Reader, x row, other recovery.Baseline) string {
 	}
 	restored := x.Kind == keys && r.KVDeleted(x.Key, false) <= other.Since // this side has deleted no such key since
 	changedThere := x.difference == deleted && !x.revokes() && (x.Index > other.Since || restored)
-	if x.difference == disputed || changedThere {
-		return strings.Join(append([]string{"\n# " + title + ", which the other side has changed or deleted"}, commands...), "\n#   ")
+	switch {
+	case x.difference == disputed, changedThere:
+		title += ", which the other side has changed or deleted"
+	case slices.Contains([]string{policies, roles, tokens, joinTokens}, x.Kind):
+		title += ", which this file only lists"
+	default:
+		guard := x.guards(index, other)
+		return fmt.Sprintf("\nwhat=%s\nif %s; then\n%s || fail\nelse skip; fi", quote(title), guard, strings.Join(commands, " &&\n"))
 	}
-	guard := strings.Join(append(x.guards(index, other), s.linkGuards(r, x, other)...), " && ")
-	return fmt.Sprintf("\nwhat=%s\nif %s; then\n%s || fail\nelse skip; fi", quote(title), guard, strings.Join(commands, " &&\n"))
+	return strings.Join(append([]string{"\n# " + title}, commands...), "\n#   ")
 }
 
 func (x row) deletion() string {

@@ -12,6 +12,7 @@ import (
 	"berth/internal/apitypes"
 	"berth/internal/join/clusterid"
 	"berth/internal/join/recovery"
+	"berth/internal/text/plain"
 	"berth/store/consensus"
 	"berth/store/fsm"
 	"berth/store/internal/snapshot"
@@ -38,7 +39,7 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 	}
 	r := machine.State().Whole()
 	changes := s.changes(r, other)
-	report := s.report(r, changes, other)
+	report := plain.Each(changes, func(x row) string { return s.entry(r, x, other) })
 	if len(report) == 0 && len(s.Kinds(r)) == 0 {
 		return recovery.Salvage{}, nil
 	}
@@ -47,6 +48,11 @@ func (s Server) Salvage(raft fs.FS, scratch string, other recovery.Baseline) (re
 	out := recovery.Salvage{Writes: count(changes, other.Since), Files: map[string][]byte{recovery.SnapshotFile: archive.Bytes()}}
 	if len(report) > 0 {
 		out.Report = frame(report, id, other.Since, r.Index())
+	}
+	for _, x := range changes {
+		if x.revokes() {
+			out.Revoked = append(out.Revoked, recovery.Row{Kind: x.what(), Key: x.Key, Name: x.Name, Created: x.Created})
+		}
 	}
 	for name, entries := range keyFiles(r, changes) {
 		out.Files[name], _ = json.MarshalIndent(apitypes.ExportKeys(entries), "", "\t") // strings, numbers and bytes

@@ -229,7 +229,7 @@ func (h *host) hasRaft() bool { return exists(filepath.Join(h.dataDir, datadir.R
 
 // exporter saves what this host's server gives up.
 func (h *host) exporter() salvage.Exporter {
-	return salvage.Exporter{DataDir: h.dataDir, Store: h.cfg.Store, Owner: h.owner, Admin: h.agent.Admin, Running: h.running, Say: h.say}
+	return salvage.Exporter{DataDir: h.dataDir, Store: h.cfg.Store, Owner: h.owner, Agent: h.agent, Running: h.running, Say: h.say}
 }
 
 func (h *host) ports() portcheck.Checker {

@@ -139,7 +139,7 @@ func (a *simAgent) status() enroll.Status {
 	return s
 }
 
-// serve has the requests of the admin socket.
+// serve has the requests of the admin socket, and those with which a join revokes a token.
 func (a *simAgent) serve(r *http.Request) (result any, err error) {
 	recoverer := store.NewRecovery(a.Store)
 	switch r.URL.Path {
@@ -152,6 +152,11 @@ func (a *simAgent) serve(r *http.Request) (result any, err error) {
 		return recoverer.Survey(r.Context())
 	case recovery.PathHosts:
 		return recoverer.Hosts(), nil
+	case "/v1/acl/tokens":
+		all, _, err := a.ACLTokens(r.Context(), berth.QueryOptions{})
+		return all, err // the fields that a join reads have the same names in the API
+	case "/v1/acl/token/" + revokedAccessor:
+		return a.ACLWrite(r.Context(), berth.ACLOp{Verb: berth.ACLDelete, Token: &berth.ACLToken{AccessorID: revokedAccessor}})
 	case recovery.PathOwn:
 		var archive bytes.Buffer
 		err = recoverer.SaveOwn(&archive)
@@ -217,6 +222,15 @@ func (h *simHost) up() *simHost {
 
 func (h *simHost) put(key string) {
 	_, err := h.await(works).KVApply(h.t.Context(), berth.KVOp{Verb: berth.KVSet, Entry: berth.KVEntry{Key: key, Value: []byte("v")}})
+	testutil.NoError(h.t, err)
+}
+
+const revokedAccessor = "b0000000-0000-4000-8000-000000000001"
+
+// writeToken creates or deletes the token with revokedAccessor.
+func (h *simHost) writeToken(verb string) {
+	token := berth.ACLToken{AccessorID: revokedAccessor, SecretID: berth.NewUUID()}
+	_, err := h.await(works).ACLWrite(h.t.Context(), berth.ACLOp{Verb: verb, Token: &token})
 	testutil.NoError(h.t, err)
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"berth"
 	"berth/internal/datadir"
 	"berth/internal/join/enroll"
 	"berth/internal/join/recovery"
@@ -54,8 +55,10 @@ var scenarios = map[string]scenario{
 	"join of a server from the other side of a fork": {keys: []string{"old"}, exported: "mine", prepare: func(a, b *simHost) command {
 		a.install().up().must(initFirst)
 		a.put("old")
+		a.writeToken(berth.ACLCreate)
 		backup := a.saveBackup()
 		a.put("mine")
+		a.writeToken(berth.ACLDelete)
 		a.stop()
 		b.install().up().must(recoverFrom(backup))
 		a.up()
@@ -306,7 +309,7 @@ func (b *bench) remedy(a *simHost, r *simRun) command {
 	switch {
 	case r.err != nil, r.dead, strings.Contains(r.out.String(), "servers have not confirmed"):
 		return b.command
-	case strings.Contains(r.out.String(), problems.ExportRemedy):
+	case strings.Contains(r.out.String(), problems.ExportRemedy), strings.Contains(r.out.String(), "`berth init -join TOKEN` here again"):
 		return initJoin(a.joinToken(), true)
 	}
 	return nil
@@ -317,6 +320,15 @@ var admitsChanges = regexp.MustCompile(`Not all changes could be undone|run this
 
 func (b *bench) checkData(a *simHost, told string) {
 	testutil.Equal(a.t, fmt.Sprint(a.keys()), fmt.Sprint(b.keys))
+	if agent := a.await(works); agent.status().Server {
+		testutil.Eventually(a.t, time.Minute, 100*time.Millisecond, func() error { // a follower applies the deletion later
+			token, _, err := agent.ACLToken(a.t.Context(), revokedAccessor, berth.QueryOptions{})
+			if token != nil {
+				return errors.New("a revoked token is back")
+			}
+			return err
+		})
+	}
 	found := b.exported == ""
 	for _, dir := range a.asides() {
 		keys, _ := os.ReadFile(filepath.Join(dir, recovery.AllKeysFile)) // it has no export

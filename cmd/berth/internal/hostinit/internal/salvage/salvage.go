@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
-	"berth/internal/client"
+	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/internal/datadir"
 	"berth/internal/datadir/format"
 	"berth/internal/join/enroll"
@@ -40,7 +40,7 @@ type Exporter struct {
 	DataDir string
 	Store   store.Config                     // of the server, as store.Salvage needs it
 	Owner   hostfs.Owner                     // of DataDir
-	Admin   *client.Client                   // at the agent's admin socket
+	Agent   localagent.Agent                 // of DataDir
 	Running bool                             // else the files are read
 	Say     func(format string, args ...any) // prints a line
 }
@@ -55,7 +55,7 @@ func (e Exporter) Announce(ctx context.Context, next recovery.Baseline, other st
 		e.Say("This server has changes that %s lacks: %v. Its data is moved aside, and saved in %s.", other, writes, e.DataDir)
 	}
 	if next.Since > 0 && lacksNames(next) && len(writes) > 0 {
-		e.Say("That cluster runs an older release. For a report that repeats deletions and revocations, upgrade its servers first.")
+		e.Say("That cluster runs an older release. To keep deletions and revocations, upgrade its servers first.")
 	}
 	return err != nil || next.Rows == nil || len(writes) > 0
 }
@@ -72,7 +72,7 @@ func lacksNames(next recovery.Baseline) bool {
 
 func (e Exporter) lackingIn(ctx context.Context, next recovery.Baseline) (writes recovery.Writes, err error) {
 	if e.Running {
-		err = e.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
+		err = e.Agent.Admin.Call(ctx, http.MethodPost, recovery.PathWrites, nil, next, &writes)
 		return writes, err
 	}
 	root, err := hostfs.OpenRoot(e.DataDir)
@@ -112,8 +112,8 @@ func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 	return pending.Baseline, cmp.Or(err, format.Check(recovery.PendingFile, pending.Version, pendingVersion))
 }
 
-// Finish exports the logs that were moved aside. Any earlier export would miss the writes of the agent's last moments.
-// It warns of each failure, but returns only a lack of space: corrupt files would fail every later run too.
+// Finish exports the logs that were moved aside, and repeats their revocations. Any earlier export would miss the writes of
+// the agent's last moments. It warns of each failure, but returns only a lack of space: corrupt files would fail every later run too.
 func (e Exporter) Finish() (failed error) {
 	root, err := hostfs.OpenRoot(e.DataDir)
 	if err != nil { // then nothing was moved
@@ -122,16 +122,22 @@ func (e Exporter) Finish() (failed error) {
 	defer func() { _ = root.Close() }()
 	marks, _ := fs.Glob(root.FS(), "before-*/"+recovery.PendingFile) // the pattern is valid
 	for _, mark := range marks {
-		if err := e.export(root, path.Dir(mark)); err != nil {
-			_ = root.Chtimes(mark, time.Time{}, time.Now().Add(-recovery.ExportTime)) // else doctor reports it later
-			e.Say("Warning: this server's former data in %s is not exported: %v. %s",
-				filepath.Join(e.DataDir, path.Dir(mark)), err, problems.ExportRemedy)
-			if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-				failed = fmt.Errorf("this host is set up, but its former data is not exported: %w", err)
-			}
+		err := e.export(root, path.Dir(mark))
+		if err == nil {
+			_ = root.Remove(mark) // else the next run repeats the export
 			continue
 		}
-		_ = root.Remove(mark) // else the next run repeats the export
+		_ = root.Chtimes(mark, time.Time{}, time.Now().Add(-recovery.ExportTime)) // else doctor reports it later
+		if errors.Is(err, errStillValid) {
+			e.Say("\nWarning: %v. When the agent has a leader, run `berth init -join TOKEN` here again. Or run the commands "+
+				"above, and remove %s.", err, filepath.Join(e.DataDir, mark))
+		} else {
+			e.Say("Warning: this server's former data in %s is not exported: %v. Tokens that only its side has revoked may be "+
+				"valid again. %s", filepath.Join(e.DataDir, path.Dir(mark)), err, problems.ExportRemedy)
+		}
+		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+			failed = fmt.Errorf("this host is set up, but its former data is not exported: %w", err)
+		}
 	}
 	return failed
 }
@@ -148,6 +154,11 @@ func (e Exporter) export(root hostfs.Root, dir string) error {
 	if err != nil {
 		return err
 	}
+	var unrevoked error
+	isRecovery := strings.HasPrefix(dir, recovery.KeptPrefix) // its backup may be meant to bring tokens back
+	if len(saved.Revoked) > 0 && !isRecovery {
+		unrevoked = e.revoke(&saved)
+	}
 	if socket := filepath.Join(e.DataDir, enroll.CLISocket); len(saved.Report) > 0 {
 		saved.Files[recovery.ReportFile] = fmt.Appendf(nil, script, plain.Shell(socket), strings.Join(saved.Report, "\n"))
 	}
@@ -155,7 +166,11 @@ func (e Exporter) export(root hostfs.Root, dir string) error {
 		e.Say("\nThe cluster lacks these changes of this server: %v.", saved.Writes)
 	}
 	if next.Since > 0 && (next.Rows == nil || lacksNames(next)) {
-		e.Say("Warning: the two sides could not be compared in full. Tokens and other data that only this side has deleted are back.")
+		e.Say("Warning: the two sides could not be compared in full. Tokens and other data that only this side has deleted are back: " +
+			"check `berth acl token list` and `berth join-token list`.")
+	}
+	for _, t := range saved.Revoked {
+		e.Say("Warning: the token %q is valid again. To revoke it, run: berth acl token delete -accessor-id %s", t.Name, plain.Shell(t.Key))
 	}
 	for _, file := range exports {
 		if content := saved.Files[file.name]; content != nil {
@@ -172,7 +187,7 @@ func (e Exporter) export(root hostfs.Root, dir string) error {
 			e.Say("%s%s", file.intro, plain.Shell(shown))
 		}
 	}
-	return nil
+	return unrevoked
 }
 
 // copyReport puts the report where the agent's user cannot replace it, because root will run it.
@@ -186,32 +201,38 @@ func copyReport(content []byte) (file string, err error) {
 }
 
 const script = `# Each entry repeats a change that the cluster lacks. Review them, and run this file as root on this server.
-# If an entry fails, the others still run. Then mend or remove it, and run the file again.
-set -e; hash base64 curl grep; failed=false; why=
-fail() { printf 'Failed: %%s\n' "$what" >&2; failed=true; }
-skip() { printf 'Skipped %%s: %%s\n' "$what" "${why:-it has changed in the cluster}" >&2; why=; }
+# If an entry fails, the others still run, and the last line counts the failures. Mend or remove those, and run the file again.
+# Changes of ACLs are only listed, because they can widen the permissions of other tokens: make them by hand.
+set -e; hash base64 curl grep; failures=0; unread=false; repeated=; why=
+fail() { printf 'Failed: %%s\n' "$what" >&2; failures=$((failures + 1)); unread=false; }
+skip() { if $unread; then fail; else printf 'Skipped %%s: %%s\n' "$what" "${why:-it has changed in the cluster}" >&2; fi; why=; }
 api() { # METHOD PATH [BODY [DECODER]]
 	out=$(printf %%s "$3" | ${4:-cat} |
-		curl -sS --path-as-is -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2")
+		curl -sS --path-as-is -w ' %%{http_code}' --unix-socket %s -X "$1" --data-binary @- "http://localhost/v1/$2") ||
+		out='no whole response'
 	case "${out##* } $1 $2 $out" in
 	"200 $1 $2 false"*) skip ;;
-	200* | "404 GET"* | "403 GET acl/token/"*"ACL not found"*) ;;
-	*) printf '%%s\n' "$1 $2: $out" >&2; [ "$1" != GET ] || exit 1; false ;;
+	200* | "404 GET"*) ;;
+	*) printf '%%s\n' "$1 $2: $out" >&2; false ;;
 	esac
 }
-unrepeated() { [ "$1" -gt "$repeated" ] || { why='an earlier run has covered it'; false; }; }
+get() { api GET "$1" || { unread=true; false; }; }
+readmark() { [ -n "$repeated" ] || { get "$mark?raw" && repeated=0${out%% *}; }; }
+unrepeated() { readmark && { [ "$1" -gt "$repeated" ] || { why='an earlier run has covered it'; false; }; }; }
 indexes() { printf %%s "$out" | grep -oE '"ModifyIndex":[0-9]+'; }
 found() { [ -n "$(indexes)" ]; } # by the last request
-exists() { api GET "$1"; found; }
-needs() { exists "$1" || { why='the cluster lacks one of its policies or roles, so check its rights'; false; }; }
-created() { api GET "$1"; printf %%s "$out" | grep -q "\"CreateIndex\":$2," || { why='it is gone already'; false; }; }
-unchanged() { api GET "$1"; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
+unchanged() { get "$1" || return; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
+finish() { # INDEX
+	what='the key that notes this run'
+	if [ $failures = 0 ] && unrepeated "$1"; then api PUT "$mark" "$1" || fail; elif $unread; then fail; fi
+	[ $failures = 0 ] || { echo "Failed entries: $failures" >&2; exit 1; }
+}
 %s
 `
 
 var exports = []struct{ name, intro string }{
-	{recovery.ReportFile, "A report names each difference with the command that repeats it, revoked tokens first: these are valid again " +
-		"until then. Review the report, and run it here:\n\n  sh "},
+	{recovery.ReportFile, "A report names each difference with the command that repeats it. It only lists changes of " +
+		"policies, roles and tokens: make those by hand. Review the report, and run it here:\n\n  sh "},
 	{recovery.NewKeysFile, "\nTo add only the keys that this server's side has changed, run this instead, on any server. Unlike the " +
 		"report, it overwrites the cluster's values:\n\n  berth kv import @"},
 	{recovery.DisputedKeysFile, "\nThe other side has changed some keys too, or may have deleted them. To put this " +
