@@ -142,7 +142,7 @@ func (j *joiner) enrollAgent(ctx context.Context, token Tokens) error {
 	p.file = j.enrolledFile(p) + conffile.Text(clusterComment(t))
 	if err = j.planSettings(ctx, p, t, c, routed); err == nil {
 		_, err = j.host.carryOut(ctx, p)
-		_ = j.host.exporter().Finish() // it has warned, and the agent starts all the same
+		_ = j.host.exporter().Finish(ctx) // it has warned, and the agent starts all the same
 	}
 	return err
 }

@@ -51,7 +51,7 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	result, err := h.carryOut(ctx, p)
 	var unexported error
 	if err == nil && !h.DryRun {
-		unexported = h.exporter().Finish()
+		unexported = h.exporter().Finish(ctx)
 	}
 	result.Invites = p.cluster == ""
 	switch {

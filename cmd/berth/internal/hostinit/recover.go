@@ -72,7 +72,7 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 		h.say("The recovery that was interrupted here has succeeded.")
 		r.noteKept()
 	case leads:
-		r.export() // a run that was killed before its first move has left the mark of an export too
+		r.export(ctx) // a run that was killed before its first move has left the mark of an export too
 		return out, err
 	case err != nil:
 		return out, err
@@ -81,16 +81,16 @@ func Recover(ctx context.Context, o RecoverOptions) (Recovered, error) {
 			return out, err
 		}
 	}
-	r.export()
+	r.export(ctx)
 	if out.Running = h.service != nil || h.running; out.Running {
 		out.Agent = h.agent.CLI
 	}
 	return out, nil
 }
 
-func (r *recoverer) export() {
+func (r *recoverer) export(ctx context.Context) {
 	if r.host.cfg != nil { // with -data-dir nothing is moved aside
-		_ = r.host.exporter().Finish() // it has warned, and the cluster works
+		_ = r.host.exporter().Finish(ctx) // it has warned, and the cluster works
 	}
 }
 

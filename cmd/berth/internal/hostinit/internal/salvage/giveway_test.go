@@ -132,7 +132,7 @@ func TestGiveWay_AFailedExportIsReportedAtOnceAndFailsNoRun(t *testing.T) {
 	mark := filepath.Join(e.DataDir, "before-init-1", recovery.PendingFile)
 	testutil.NoError(t, errors.Join(root.MkdirAll("before-init-1/raft", 0o700), os.WriteFile(mark, []byte("{"), 0o600), root.Close()))
 
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	testutil.Equal(t, strings.Count(out.String(), "is not exported"), 1)
 	info, err := os.Stat(mark)
 	testutil.NoError(t, err)

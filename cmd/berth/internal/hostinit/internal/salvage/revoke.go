@@ -18,8 +18,8 @@ const revokeLimit = time.Minute // for all tokens; the next run goes on with the
 var errStillValid = errors.New("tokens that only this server's side has revoked are valid again")
 
 // revoke deletes saved.Revoked in the cluster. Afterwards saved has and counts only the tokens that are still valid.
-func (e Exporter) revoke(saved *recovery.Salvage) error {
-	ctx, cancel := context.WithTimeout(context.Background(), revokeLimit)
+func (e Exporter) revoke(ctx context.Context, saved *recovery.Salvage) error {
+	ctx, cancel := context.WithTimeout(ctx, revokeLimit)
 	defer cancel()
 	tokens := e.Agent.CLI.ACL().Tokens()
 	valid, failed := tokens.List(ctx)

@@ -73,17 +73,17 @@ func TestFinish_RevokesUntilItHasWorked(t *testing.T) {
 	c := &tokenCluster{created: map[string]uint64{"a": 1, "b": 1}, fails: "tokens"}
 	e, pending := movedAside(t, &out, c, "before-init-1", 2)
 
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	says(t, &out, "server: 2 revoked tokens, 1 key.", "delete -accessor-id a", "delete -accessor-id b", "No cluster leader", recovery.AllKeysFile)
 	testutil.Equal(t, []any{c.valid(), pending()}, []any{"a b", true})
 
 	c.fails = "a"
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	says(t, &out, "server: 1 revoked token, 1 key.", "delete -accessor-id a", "!delete -accessor-id b", `"of b" (b) stays revoked`)
 	testutil.Equal(t, []any{c.valid(), pending()}, []any{"a", true})
 
 	c.fails = ""
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	says(t, &out, "server: 1 key.", "!Warning", `"of a" (a) stays revoked`, "!of b")
 	testutil.Equal(t, []any{c.valid(), pending()}, []any{"", false})
 }
@@ -93,7 +93,7 @@ func TestGiveWay_AJoinRevokesOnlyWhatItsSideHasRevoked(t *testing.T) {
 	c := &tokenCluster{created: map[string]uint64{"revoked": 1, "recreated": 1, "new": 3}}
 	e, _ := movedAside(t, &out, c, "before-init-1", 2)
 	c.created["recreated"] = 7
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	says(t, &out, "server: 1 key.", "!Warning")
 	testutil.Equal(t, c.valid(), "new recreated")
 }
@@ -102,7 +102,7 @@ func TestGiveWay_AServerThatLaggedRevokesNothing(t *testing.T) {
 	var out strings.Builder
 	c := &tokenCluster{created: map[string]uint64{"early": 1, "late": 999}}
 	e, _ := movedAside(t, &out, c, "before-init-1", 1000)
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	testutil.Equal(t, c.valid(), "early late")
 }
 
@@ -110,7 +110,7 @@ func TestGiveWay_ARecoveryKeepsTheTokensOfItsBackup(t *testing.T) {
 	var out strings.Builder
 	c := &tokenCluster{created: map[string]uint64{"a": 1}}
 	e, pending := movedAside(t, &out, c, recovery.KeptPrefix+"1", 2)
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	says(t, &out, "server: 1 revoked token, 1 key.", "delete -accessor-id a")
 	testutil.Equal(t, []any{c.valid(), pending()}, []any{"a", false})
 }

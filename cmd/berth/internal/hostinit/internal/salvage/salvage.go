@@ -114,7 +114,7 @@ func readPending(files fs.FS, dir string) (recovery.Baseline, error) {
 
 // Finish exports the logs that were moved aside, and repeats their revocations. Any earlier export would miss the writes of
 // the agent's last moments. It warns of each failure, but returns only a lack of space: corrupt files would fail every later run too.
-func (e Exporter) Finish() (failed error) {
+func (e Exporter) Finish(ctx context.Context) (failed error) {
 	root, err := hostfs.OpenRoot(e.DataDir)
 	if err != nil { // then nothing was moved
 		return nil
@@ -122,7 +122,7 @@ func (e Exporter) Finish() (failed error) {
 	defer func() { _ = root.Close() }()
 	marks, _ := fs.Glob(root.FS(), "before-*/"+recovery.PendingFile) // the pattern is valid
 	for _, mark := range marks {
-		err := e.export(root, path.Dir(mark))
+		err := e.export(ctx, root, path.Dir(mark))
 		if err == nil {
 			_ = root.Remove(mark) // else the next run repeats the export
 			continue
@@ -142,7 +142,7 @@ func (e Exporter) Finish() (failed error) {
 	return failed
 }
 
-func (e Exporter) export(root hostfs.Root, dir string) error {
+func (e Exporter) export(ctx context.Context, root hostfs.Root, dir string) error {
 	if _, err := root.Stat(path.Join(dir, datadir.Raft.Name)); errors.Is(err, fs.ErrNotExist) { // killed before the move
 		return nil
 	}
@@ -157,7 +157,7 @@ func (e Exporter) export(root hostfs.Root, dir string) error {
 	var unrevoked error
 	isRecovery := strings.HasPrefix(dir, recovery.KeptPrefix) // its backup may be meant to bring tokens back
 	if len(saved.Revoked) > 0 && !isRecovery {
-		unrevoked = e.revoke(&saved)
+		unrevoked = e.revoke(ctx, &saved)
 	}
 	if socket := filepath.Join(e.DataDir, enroll.CLISocket); len(saved.Report) > 0 {
 		saved.Files[recovery.ReportFile] = fmt.Appendf(nil, script, plain.Shell(socket), strings.Join(saved.Report, "\n"))

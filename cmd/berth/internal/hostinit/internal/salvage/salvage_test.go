@@ -62,17 +62,17 @@ func TestFinish_RepeatsAnExportUntilItHasWorked(t *testing.T) {
 
 	former := hostfs.Before
 	hostfs.Before = func(string, string) error { return syscall.ENOSPC }
-	err = e.Finish()
+	err = e.Finish(t.Context())
 	hostfs.Before = former
 	testutil.Equal(t, errors.Is(err, syscall.ENOSPC), true)
 	testutil.Equal(t, strings.Contains(out.String(), keys), false)
 
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	text, err := os.ReadFile(keys)
 	testutil.NoError(t, err)
 	testutil.Equal(t, strings.Contains(string(text), `"mine"`) && strings.Contains(out.String(), keys), true)
 
 	out.Reset()
-	testutil.NoError(t, e.Finish())
+	testutil.NoError(t, e.Finish(t.Context()))
 	testutil.Equal(t, out.String(), "")
 }
