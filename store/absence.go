@@ -179,6 +179,9 @@ func (a absentRole) forward(w http.ResponseWriter, r *http.Request, route berth.
 	return true
 }
 
+// CheckLeave refuses the leave of a server whose vote the quorum needs. It changes nothing.
+func CheckLeave(ctx context.Context, s *Store) error { return s.operator.checkLeave(ctx) }
+
 // MarkLeft makes a host of `berth init` stay out of its cluster from its next start on. The only voter is exempt:
 // it has the datacenter's data, and there would be nothing left to join.
 func MarkLeft(s *Store) error {

@@ -77,6 +77,10 @@ func (a raftAdapter) ProposeHere(ctx context.Context, c command.Command) (comman
 	return localPeer{a.s}.propose(ctx, c)
 }
 
+func (a raftAdapter) CheckRemoval(ctx context.Context, ids ...string) error {
+	return a.s.quorumRule().Check(ctx, ids...)
+}
+
 func (a raftAdapter) RemoveServer(ctx context.Context, id string) error {
 	return operations{a.s}.removeFromRaft(ctx, id)
 }

@@ -74,3 +74,5 @@ func (c *client) LeaderFindings() []problems.Finding { return nil }
 func (c *client) findingsFor(string) []problems.Finding { return nil }
 func (c *client) onlyVoter() bool                       { return false }
 func (c *client) leadsAlone() bool                      { return false }
+
+func (c *client) checkLeave(context.Context) error { return nil }

@@ -17,7 +17,7 @@ func (s *Store) Members(wan bool) []berth.Member {
 		case roster == nil, m.Status != berth.MemberFailed:
 			return false
 		case wan:
-			return roster.Removed(dc, strings.TrimSuffix(m.Name, "."+dc))
+			return roster.Removed(dc, strings.TrimSuffix(m.Name, "."+dc)) || roster.Retired(m.Tags["id"]) // a client may have its name
 		case s.cfg.Server, m.Tags["role"] == member.RoleServer:
 			return roster.Removed(dc, m.Name)
 		}
@@ -51,4 +51,21 @@ func (s *Store) Join(addrs []string, wan bool) (int, error) {
 		return 0, s.comeBack(addrs, wan)
 	}
 	return s.joiner.Join(addrs, wan)
+}
+
+// serverNames has the servers' names by their IDs. A peer of raft that it lacks belongs to no host.
+func (s *server) serverNames() map[string]string {
+	names := map[string]string{}
+	for _, n := range s.state().View().Servers() { // gossip may have reaped it
+		names[n.ID] = n.Name
+	}
+	for _, h := range s.credentials.Roster().Expected(s.cfg.Datacenter) { // a restored catalog may lack it
+		if h.Server {
+			names[h.NodeID] = h.Node
+		}
+	}
+	for _, srv := range s.directory.Servers() {
+		names[srv.ID] = srv.Name
+	}
+	return names
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -91,6 +92,13 @@ func (s operations) Leave(ctx context.Context) error {
 			"and then run on another server: %s", removal.ErrVoteRemains, decommission.Command("", s.cfg.NodeName))
 	}
 	return nil
+}
+
+func (s operations) checkLeave(ctx context.Context) error {
+	if s.directory.Leaving.Load() { // it is out already, or on its way
+		return nil
+	}
+	return s.quorumRule().CheckLeave(ctx, s.self.ID)
 }
 
 // leaveRaft has the leader remove this server from raft. That must be done before this server goes: the other one of two
@@ -214,6 +222,12 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	}
 	wg.Wait()
 	return out
+}
+
+// progressAt asks a server how far its log goes, for 2 s at most.
+func (s *server) progressAt(ctx context.Context, addr string) (p consensus.Progress, err error) {
+	err = s.rpc.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats", nil, &p, 2*time.Second)
+	return p, err
 }
 
 // RaftVerify compares the states of all servers at one index. It runs on the leader.

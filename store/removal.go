@@ -92,7 +92,7 @@ func (s operations) removalConfig(string) (*decommission.Config, error) {
 	}
 	return &decommission.Config{
 		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials,
-		Store: stateAdapter{s.router}, Raft: raftAdapter{s.server}, Quorum: s.quorumRule(), Agents: agentsAdapter{s.server},
+		Store: stateAdapter{s.router}, Raft: raftAdapter{s.server}, Agents: agentsAdapter{s.server},
 		Roster: s.rosterServer, HostTokens: s.hostTokens, Missing: s.missing, Forks: s.forks,
 	}, nil
 }

@@ -268,7 +268,6 @@ func (s *server) lead(ctx context.Context) {
 	defer loops.Wait()
 	for _, loop := range []func(context.Context){
 		s.formation.Lead, s.verifier.Run, s.pinDatacenters, s.hostTokens.Run, s.rosterServer.KeepAddresses, s.primaries.Run,
-		s.forgetRetired,
 	} {
 		loops.Go(func() { loop(ctx) })
 	}

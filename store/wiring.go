@@ -25,6 +25,7 @@ import (
 	"berth/store/internal/membership"
 	"berth/store/internal/missinghosts"
 	"berth/store/internal/ports"
+	"berth/store/internal/quorum"
 	"berth/store/internal/recoverer"
 	"berth/store/internal/roster"
 	"berth/store/internal/storedir"
@@ -119,6 +120,21 @@ func newRouter(cfg *Config, dir storedir.Dir, p *ports.Ports) *router {
 		State: stateAdapter{r}.State, Roster: r.roster,
 	})
 	return r
+}
+
+// quorumRule decides whether a vote may end.
+func (s *server) quorumRule() quorum.Rule {
+	return quorum.Rule{
+		Peers: operations{s}.members,
+		Name:  func(id string) string { return cmp.Or(s.serverNames()[id], "the voter "+id+" (see `berth doctor`)") },
+		Progress: func(ctx context.Context, p consensus.Server) consensus.Progress {
+			if p.ID == s.self.ID {
+				return s.raft.Progress()
+			}
+			progress, _ := s.progressAt(ctx, cmp.Or(s.directory.AddressOf(p.ID), p.Addr)) // a voter may be outside gossip
+			return progress
+		},
+	}
 }
 
 func openServer(r *router, onChange func([]berth.Change)) (*server, error) {

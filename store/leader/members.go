@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"berth"
+	hostremoval "berth/internal/join/removal"
 	"berth/internal/signal"
-	"berth/store/internal/quorum"
 	"berth/store/member"
 )
 
@@ -166,7 +166,7 @@ func (d *members) reconcile(ctx context.Context, m berth.Member) error {
 		if isServer {
 			err = d.removeServer(srv.ID, srv.Name)
 		}
-		if errors.Is(err, quorum.ErrRefused) { // the next look at all members tries again
+		if errors.Is(err, hostremoval.ErrQuorum) { // the next look at all members tries again
 			return d.nodeFailed(ctx, m.Name)
 		}
 		return errors.Join(err, d.nodeLeft(ctx, m))

@@ -4,10 +4,15 @@ package removal
 import (
 	"errors"
 	"time"
+
+	"berth"
 )
 
 // ErrVoteRemains is the result of a leave that has reached gossip, but not raft.
 var ErrVoteRemains = errors.New("this server has left but still has its vote")
+
+// ErrQuorum refuses to end a vote that the other servers need.
+var ErrQuorum = berth.Invalid("that would break the quorum")
 
 // Returning is the text of the error with which a host that had left responds to its first join.
 const Returning = "this agent had left its cluster, and starts again as a member: repeat the request"

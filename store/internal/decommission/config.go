@@ -15,7 +15,6 @@ import (
 	"berth/store/internal/credentials"
 	"berth/store/internal/identity"
 	"berth/store/internal/membership"
-	"berth/store/internal/quorum"
 	"berth/store/internal/roster"
 	"berth/store/internal/rpc"
 	"berth/store/state"
@@ -31,7 +30,6 @@ type Config struct {
 
 	Store      Store
 	Raft       Raft
-	Quorum     quorum.Rule
 	Agents     Agents
 	Roster     Roster
 	HostTokens HostTokens
@@ -50,6 +48,8 @@ type Store interface {
 // Raft is the raft configuration of this datacenter.
 type Raft interface {
 	Peers() []consensus.Server
+	// CheckRemoval refuses if the quorum needs the votes of these peers.
+	CheckRemoval(ctx context.Context, ids ...string) error
 	RemoveServer(ctx context.Context, id string) error
 }
 

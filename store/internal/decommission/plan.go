@@ -234,7 +234,7 @@ func (pl *planner) checkQuorum(ctx context.Context) error {
 	voters := slices.DeleteFunc(consensus.Voters(pl.cfg.Raft.Peers()), func(id string) bool { return slices.Contains(pl.ids, id) })
 	only := pl.Node + " is the only voting server of " + pl.Datacenter +
 		": first add another with `berth init -join TOKEN -server`"
-	switch refusal := pl.cfg.Quorum.Check(ctx, pl.ids...); {
+	switch refusal := pl.cfg.Raft.CheckRemoval(ctx, pl.ids...); {
 	case len(voters) == 0 && pl.Datacenter != pl.cfg.Self.Primary:
 		return berth.Invalid(fmt.Sprintf("%s. To retire the datacenter, run in %s: %s",
 			only, pl.cfg.Self.Primary, Command(pl.Datacenter, pl.Node)))

@@ -15,6 +15,7 @@ import (
 	"berth/store/command"
 	"berth/store/consensus"
 	"berth/store/internal/featuretest"
+	"berth/store/internal/quorum"
 	"berth/store/internal/roster"
 )
 
@@ -31,10 +32,9 @@ func (s *server) record(change string) error {
 	return nil
 }
 
-func (s *server) Survey(context.Context) []berth.Server { return s.peers }
-func (s *server) Loss(string) string                    { return "" }
-func (s *server) ReplaceAll(context.Context) error      { return s.record("all tokens") }
-func (s *server) RotateKeys(context.Context) error      { return errors.Join(s.rotateErr, s.record("keys")) }
+func (s *server) Loss(string) string               { return "" }
+func (s *server) ReplaceAll(context.Context) error { return s.record("all tokens") }
+func (s *server) RotateKeys(context.Context) error { return errors.Join(s.rotateErr, s.record("keys")) }
 
 func (s *server) Revoke(_ context.Context, nodes ...string) error {
 	return s.record("token " + strings.Join(nodes, " "))
@@ -45,6 +45,18 @@ func (s *server) Peers() (all []consensus.Server) {
 		all = append(all, consensus.Server{ID: p.ID, Voter: true})
 	}
 	return all
+}
+
+func (s *server) CheckRemoval(ctx context.Context, ids ...string) error {
+	peer := func(id string) berth.Server {
+		return s.peers[slices.IndexFunc(s.peers, func(p berth.Server) bool { return p.ID == id })]
+	}
+	return quorum.Rule{
+		Peers: s.Peers, Name: func(id string) string { return peer(id).Node },
+		Progress: func(_ context.Context, p consensus.Server) consensus.Progress {
+			return consensus.Progress{LastIndex: peer(p.ID).LastIndex}
+		},
+	}.Check(ctx, ids...)
 }
 
 func (s *server) RemoveServer(_ context.Context, id string) error {

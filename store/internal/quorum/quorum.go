@@ -7,13 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"berth"
+	"berth/internal/join/removal"
 	"berth/internal/problems"
 	"berth/store/consensus"
 )
-
-// ErrRefused is the rule's refusal.
-var ErrRefused = berth.Invalid("that would break the quorum")
 
 // Rule can be applied at any server. The leader applies it to each removal, and commands apply it before their first step.
 type Rule struct {
@@ -37,7 +34,7 @@ func (c count) err() error {
 	}
 	slices.Sort(c.silent)
 	return fmt.Errorf("%w, with %d of the %d other voters responding: first start or remove %s",
-		ErrRefused, c.responding(), c.voters, problems.Names(c.silent))
+		removal.ErrQuorum, c.responding(), c.voters, problems.Names(c.silent))
 }
 
 // Check refuses to remove the peers with these IDs if the cluster needs their votes.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/internal/join/removal"
 	"berth/internal/testkit/testutil"
 	"berth/store/consensus"
 )
@@ -52,7 +53,7 @@ func TestRule(t *testing.T) {
 	} {
 		rule := ruleOf(tc.peers)
 		ends, leaves := rule.Check(t.Context(), tc.goes), rule.CheckLeave(t.Context(), tc.goes)
-		if errors.Is(ends, ErrRefused) == tc.mayEnd || errors.Is(leaves, ErrRefused) == tc.mayLeave {
+		if errors.Is(ends, removal.ErrQuorum) == tc.mayEnd || errors.Is(leaves, removal.ErrQuorum) == tc.mayLeave {
 			t.Errorf("%+v: got %v, and for a leave %v", tc, ends, leaves)
 		}
 	}

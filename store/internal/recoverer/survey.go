@@ -37,7 +37,9 @@ func knownServers(c Config, members []berth.Member) (all []place) {
 		}
 	}
 	for _, srv := range member.Servers(members) {
-		if r := c.Credentials.Roster(); srv.Status != berth.MemberLeft && (r == nil || !r.Removed(srv.Datacenter, srv.Name)) {
+		r := c.Credentials.Roster()
+		revoked := r != nil && (r.Removed(srv.Datacenter, srv.Name) || r.Retired(srv.ID))
+		if srv.Status != berth.MemberLeft && !revoked {
 			all = append(all, place{srv.Datacenter, srv.Name, srv.Addr})
 		}
 	}
