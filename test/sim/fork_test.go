@@ -244,7 +244,8 @@ func (s scene) resolveFork(keep *host, deleted deletions) (saved []apitypes.Expo
 			remedy := s.doctor(pick(s.rnd, s.dc.servers()))[0].Remedy
 			for _, way = range wayOut.FindAllStringSubmatch(remedy, -1) {
 				if s.named(way[1])[0].history() == keep.history() {
-					return nil
+					// A heartbeat from before the cut can arrive late, and a server then has a leader for a second.
+					return holds(way[2] != "" || s.leaderOf(keep).leads(), "it takes a leader for granted: "+way[0])
 				}
 			}
 			return fmt.Errorf("no way to keep %s in: %s", keep, remedy)
