@@ -3,6 +3,8 @@ package daemon_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -264,5 +266,20 @@ func TestVote_DoctorsCommandEndsOneWithoutAHost(t *testing.T) {
 		_, err := s.request("DELETE", "/v1/operator/raft/peer?id="+id, "")
 		testutil.NoError(c.t, err)
 		c.within(usual, c.allVote, s.mentions(problemsPath, "two servers vote", true))
+	})
+}
+
+// The recovered server still responds at its address, and still has its vote on the side that it has left.
+func TestVote_AServerOfAnotherClusterDoesNotCount(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.start(3, 0)
+		recovered, goes, stays := c.servers[0], c.servers[1], c.servers[2]
+		recovered.kill()
+		peers := fmt.Appendf(nil, `[{"id": %q, "address": %q}]`, recovered.agent().ID(), recovered.agent().Addr())
+		testutil.NoError(c.t, os.WriteFile(filepath.Join(recovered.dir, "raft", "peers.json"), peers, 0o600))
+		recovered.start()
+		c.within(usual, stays.writes(), goes.unhealthy("conflict"))
+		refusal := fmt.Sprint(goes.put("/v1/agent/leave", ""))
+		testutil.NoError(c.t, expect(strings.Contains(refusal, wouldBreak+recovered.name()), "the leave: %s", refusal))
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"berth/store/consensus"
 	"berth/store/internal/decommission"
 	"berth/store/leader"
+	"berth/store/member"
 )
 
 // operator is what the operator of a cluster does at a server. The API forwards such requests to a server before they
@@ -222,6 +223,20 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	}
 	wg.Wait()
 	return out
+}
+
+// progressOfPeer also reaches a peer of raft that is outside gossip. It is zero for one that has become part of another cluster.
+func (s *server) progressOfPeer(ctx context.Context, p consensus.Server) (progress consensus.Progress) {
+	elsewhere := func(srv member.Server) bool {
+		return srv.ID == p.ID && srv.Cluster != "" && !s.directory.Home.Includes(srv)
+	}
+	if p.ID == s.self.ID {
+		return s.raft.Progress()
+	}
+	if !slices.ContainsFunc(s.directory.OtherServers(), elsewhere) {
+		progress, _ = s.progressAt(ctx, cmp.Or(s.directory.AddressOf(p.ID), p.Addr)) // zero without a response
+	}
+	return progress
 }
 
 // progressAt asks a server how far its log goes, for 2 s at most.

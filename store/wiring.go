@@ -125,15 +125,8 @@ func newRouter(cfg *Config, dir storedir.Dir, p *ports.Ports) *router {
 // quorumRule decides whether a vote may end.
 func (s *server) quorumRule() quorum.Rule {
 	return quorum.Rule{
-		Peers: operations{s}.members,
-		Name:  func(id string) string { return cmp.Or(s.serverNames()[id], "the voter "+id+" (see `berth doctor`)") },
-		Progress: func(ctx context.Context, p consensus.Server) consensus.Progress {
-			if p.ID == s.self.ID {
-				return s.raft.Progress()
-			}
-			progress, _ := s.progressAt(ctx, cmp.Or(s.directory.AddressOf(p.ID), p.Addr)) // a voter may be outside gossip
-			return progress
-		},
+		Peers: operations{s}.members, Progress: s.progressOfPeer,
+		Name: func(id string) string { return cmp.Or(s.serverNames()[id], "the voter "+id+" (see `berth doctor`)") },
 	}
 }
 
