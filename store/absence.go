@@ -180,7 +180,12 @@ func (a absentRole) forward(w http.ResponseWriter, r *http.Request, route berth.
 }
 
 // CheckLeave refuses the leave of a server whose vote the quorum needs. It changes nothing.
-func CheckLeave(ctx context.Context, s *Store) error { return s.operator.checkLeave(ctx) }
+func CheckLeave(ctx context.Context, s *Store) error {
+	if err := s.operator.checkLeave(ctx); err != nil {
+		return fmt.Errorf("%w. To take the whole cluster down, stop the agents instead", err)
+	}
+	return nil
+}
 
 // MarkLeft makes a host of `berth init` stay out of its cluster from its next start on. The only voter is exempt:
 // it has the datacenter's data, and there would be nothing left to join.

@@ -18,6 +18,7 @@ import (
 	"berth/internal/problems"
 	"berth/store/consensus"
 	"berth/store/internal/decommission"
+	"berth/store/internal/lag"
 	"berth/store/leader"
 	"berth/store/member"
 )
@@ -212,12 +213,12 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	out := map[string]consensus.Progress{s.self.ID: s.raft.Progress()}
 	for _, srv := range s.directory.OtherServers() {
 		wg.Go(func() {
-			p, err := s.progressAt(ctx, srv.Addr)
+			status, err := s.statusAt(ctx, srv.Addr)
 			if err != nil {
 				return
 			}
 			mu.Lock()
-			out[srv.ID] = p
+			out[srv.ID] = status.Progress
 			mu.Unlock()
 		})
 	}
@@ -225,24 +226,22 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	return out
 }
 
-// progressOfPeer also reaches a peer of raft that is outside gossip. It is zero for one that has become part of another cluster.
-func (s *server) progressOfPeer(ctx context.Context, p consensus.Server) (progress consensus.Progress) {
-	elsewhere := func(srv member.Server) bool {
-		return srv.ID == p.ID && srv.Cluster != "" && !s.directory.Home.Includes(srv)
-	}
+// canVote asks a peer of raft, even one outside gossip, whether it has this cluster's log and can write to it.
+func (s *server) canVote(ctx context.Context, p consensus.Server) bool {
 	if p.ID == s.self.ID {
-		return s.raft.Progress()
+		return !s.raft.Unwritable()
 	}
-	if !slices.ContainsFunc(s.directory.OtherServers(), elsewhere) {
-		progress, _ = s.progressAt(ctx, cmp.Or(s.directory.AddressOf(p.ID), p.Addr)) // zero without a response
-	}
-	return progress
+	elsewhere := slices.ContainsFunc(s.directory.OtherServers(), func(srv member.Server) bool {
+		return srv.ID == p.ID && srv.Cluster != "" && !s.directory.Home.Includes(srv)
+	})
+	status, err := s.statusAt(ctx, cmp.Or(s.directory.AddressOf(p.ID), p.Addr))
+	return err == nil && !elsewhere && status.LastIndex > 0 && !status.Unwritable
 }
 
-// progressAt asks a server how far its log goes, for 2 s at most.
-func (s *server) progressAt(ctx context.Context, addr string) (p consensus.Progress, err error) {
-	err = s.rpc.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats", nil, &p, 2*time.Second)
-	return p, err
+// statusAt asks a server how far its log goes, for 2 s at most.
+func (s *server) statusAt(ctx context.Context, addr string) (status lag.Status, err error) {
+	err = s.rpc.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats", nil, &status, 2*time.Second)
+	return status, err
 }
 
 // RaftVerify compares the states of all servers at one index. It runs on the leader.

@@ -255,7 +255,10 @@ func (p localPeer) serveProgress(w http.ResponseWriter, r *http.Request) {
 		progress.LastContact = -1
 	}
 	voters := consensus.Voters(operations(p).members())
-	rpc.WriteJSON(w, lag.Status{Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local(), Voters: voters})
+	rpc.WriteJSON(w, lag.Status{
+		Progress: progress, CommitIndex: p.raft.CommitIndex(), Lag: &behind, Now: p.clock.Local(), Voters: voters,
+		Unwritable: progress.LastContact < 0 && p.raft.Unwritable(), // the first half spares most responses a system call
+	})
 }
 
 func (p localPeer) serveOverdue(w http.ResponseWriter, r *http.Request) {

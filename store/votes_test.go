@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
+	"berth/store"
 	"berth/store/command"
 )
 
@@ -87,5 +88,25 @@ func TestRemoval_ALateWriteBringsNoNodeBack(t *testing.T) {
 		testutil.Equal(t, <-status, "409 <nil>")
 		testutil.Equal(t, len(server.View().Service("late")), 0)
 		c.Stop(1)
+	})
+}
+
+// While the leader that hands over saves the new term, it reports no contact with any leader, as a failing disk does.
+func TestGiveWay_ALeaveCountsTheLeaderThatHandsOver(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Disk: true})
+		c.WaitVoters(3, time.Minute)
+		i := c.WaitLeader(time.Minute)
+		leader, successor, asks := c.Nodes[i], c.Nodes[(i+1)%3], c.Nodes[(i+2)%3]
+		defer c.SlowDisk(i)()
+		var handing sync.WaitGroup
+		defer handing.Wait()
+		handing.Go(func() { _ = leader.TransferLeader(t.Context(), successor.ID()) }) // WaitLeader has the result
+		for range 100 {
+			testutil.NoError(t, store.CheckLeave(t.Context(), asks.Store))
+			time.Sleep(20 * time.Millisecond)
+		}
+		testutil.Equal(t, c.WaitLeader(time.Minute) != i, true)
 	})
 }

@@ -125,7 +125,7 @@ func newRouter(cfg *Config, dir storedir.Dir, p *ports.Ports) *router {
 // quorumRule decides whether a vote may end.
 func (s *server) quorumRule() quorum.Rule {
 	return quorum.Rule{
-		Peers: operations{s}.members, Progress: s.progressOfPeer,
+		Peers: operations{s}.members, CanVote: s.canVote,
 		Name: func(id string) string { return cmp.Or(s.serverNames()[id], "the voter "+id+" (see `berth doctor`)") },
 	}
 }

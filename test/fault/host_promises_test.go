@@ -149,6 +149,13 @@ func TestPromise_FullDiskOfAFollower_CatchesUp(t *testing.T) {
 			}
 			return nil
 		})
+		c.eventually(patience(10*time.Second), func() error { // the plan of a removal, which changes nothing
+			leader := c.waitLeader("dc1", patience(5*time.Second))
+			if _, err := leader.get("/v1/operator/remove/" + leader.name); !strings.Contains(fmt.Sprint(err), "first start or remove "+h.name) {
+				return fmt.Errorf("%s counts for the quorum: %v", h.name, err)
+			}
+			return nil
+		})
 		free()
 		began, value := time.Now(), fmt.Sprint("round ", round)
 		c.eventually(patience(5*time.Second), func() error { return client.put("/v1/kv/round", value) })

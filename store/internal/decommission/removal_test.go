@@ -53,9 +53,7 @@ func (s *server) CheckRemoval(ctx context.Context, ids ...string) error {
 	}
 	return quorum.Rule{
 		Peers: s.Peers, Name: func(id string) string { return peer(id).Node },
-		Progress: func(_ context.Context, p consensus.Server) consensus.Progress {
-			return consensus.Progress{LastIndex: peer(p.ID).LastIndex}
-		},
+		CanVote: func(_ context.Context, p consensus.Server) bool { return peer(p.ID).LastIndex > 0 },
 	}.Check(ctx, ids...)
 }
 

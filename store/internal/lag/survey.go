@@ -18,6 +18,7 @@ type Status struct {
 	Lag         *time.Duration // nil from servers of 0.1.0
 	Now         int64          // its wall clock in Unix nanoseconds; 0 from servers before 0.3.0
 	Voters      []string       // IDs; nil from servers up to 0.5.0
+	Unwritable  bool           `json:",omitempty"` // its disk is full or read-only; false from servers up to 0.6.0
 }
 
 func (s Status) leads() bool { return s.LastContact == 0 }

@@ -16,8 +16,8 @@ import (
 type Rule struct {
 	Peers func() []consensus.Server
 	Name  func(id string) string
-	// Progress asks a peer itself, because gossip needs seconds to notice a failure. It is zero without a response.
-	Progress func(context.Context, consensus.Server) consensus.Progress
+	// CanVote asks a peer itself, because gossip needs seconds to notice a failure.
+	CanVote func(context.Context, consensus.Server) bool
 }
 
 // count is what a removal would leave.
@@ -62,7 +62,7 @@ func (r Rule) without(ctx context.Context, ids []string) (c count) {
 	missing := make(chan string, len(staying)) // "" for a voter that counts
 	for _, p := range staying {
 		go func() {
-			if now := r.Progress(ctx, p); now.LastIndex > 0 && now.LastContact >= 0 { // it is not empty, and its disk works
+			if r.CanVote(ctx, p) {
 				missing <- ""
 			} else {
 				missing <- r.Name(p.ID)

@@ -11,7 +11,7 @@ import (
 	"berth/store/consensus"
 )
 
-// ruleOf has a peer for each word. Its first letter says how it is: up, dead, empty, full, hanging, or without a vote.
+// ruleOf has a peer for each word. Its first letter says how it is: up, dead, hanging, or without a vote.
 func ruleOf(peers string) Rule {
 	return Rule{
 		Peers: func() (all []consensus.Server) {
@@ -21,11 +21,11 @@ func ruleOf(peers string) Rule {
 			return all
 		},
 		Name: strings.ToUpper,
-		Progress: func(ctx context.Context, p consensus.Server) consensus.Progress {
+		CanVote: func(ctx context.Context, p consensus.Server) bool {
 			if p.ID[0] == 'h' {
 				<-ctx.Done()
 			}
-			return map[byte]consensus.Progress{'u': {LastIndex: 9}, 'n': {LastIndex: 9}, 'f': {LastIndex: 9, LastContact: -1}}[p.ID[0]]
+			return p.ID[0] == 'u' || p.ID[0] == 'n'
 		},
 	}
 }
@@ -39,8 +39,6 @@ func TestRule(t *testing.T) {
 		{"u1 u2", "u1", true, true},
 		{"u1", "u1", true, true},
 		{"u1 u2 d3", "u1", false, false},
-		{"u1 u2 e3", "u1", false, false},
-		{"u1 u2 f3", "u1", false, false},
 		{"u1 u2 d3 n4", "u1", false, false},
 		{"u1 u2 u3 d4 d5", "u1", false, false},
 		{"u1 u2 u3 h4", "u1", true, true},
