@@ -1,9 +1,11 @@
 package agent
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -104,6 +106,12 @@ func (st *savedStatus) makeMonotonic(wall time.Time) {
 	if !st.Since.IsZero() {
 		st.Since = time.Now().Add(min(st.Since.Sub(wall), 0))
 	}
+}
+
+// HasUsedAPI reports whether the journal in a data directory has a trace of a service of the API, also of a deregistered one.
+func HasUsedAPI(dataDir string) bool {
+	lines, _ := os.ReadFile(datadir.ServiceJournal.In(dataDir).Path) // New reports a journal that cannot be read
+	return bytes.Contains(lines, []byte(`"k":"`+keyService))
 }
 
 // openJournals opens both journals and loads what they have. Only New calls it.

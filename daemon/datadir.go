@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"time"
 
+	"berth/agent"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
@@ -27,11 +28,10 @@ func resolveDataDir(cfg *options.Config) error {
 }
 
 // isNewDataDir reports whether the host has neither a node ID nor API registrations. Neither shows a loss by itself:
-// `berth init` replaces the node ID of hosts with data too, and a host that never used the API has no journal.
+// `berth init` replaces the node ID of hosts with data too, and many hosts never use the API.
 func isNewDataDir(dir string) bool {
 	_, noID := os.Stat(datadir.NodeID.In(dir).Path)
-	_, noJournal := os.Stat(datadir.ServiceJournal.In(dir).Path)
-	return noID != nil && noJournal != nil
+	return noID != nil && !agent.HasUsedAPI(dir)
 }
 
 // withRecoveryHint adds the remedy to the error of an agent whose files `berth recover` has changed only in part.

@@ -84,6 +84,28 @@ func TestLostService_IsListedUntilItIsBack(t *testing.T) {
 	})
 }
 
+// The package starts an agent before the join, and that saves the names which it grants to a file's service.
+func TestLostService_BesideAJournalWithoutRegistrations(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		s, h := c.startWithNAS(true)
+		h.wipe()
+		byInit := h.files
+		h.files = nil
+		h.set(settings{"retry_join": []string{}, "services": []settings{{"name": "files", "port": 99, "hosts": []string{"f.lan"}}}})
+		c.cut(h, s)
+		h.start()
+		time.Sleep(10 * time.Second)
+		h.kill()
+		_, err := os.Stat(datadir.ServiceJournal.In(h.dir).Path)
+		testutil.NoError(c.t, errors.Join(err, os.Remove(datadir.NodeID.In(h.dir).Path), os.Remove(datadir.NodeID.In(h.dir).Path+".sum")))
+		c.heal()
+		h.files = byInit
+		h.set(settings{"retry_join": ips(s)})
+		h.start()
+		c.within(usual, s.listsAsLost("nas"))
+	})
+}
+
 func TestGiveWay_ADismissalCoversOneLossOfOneService(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		s, h := c.startWithNAS(true)

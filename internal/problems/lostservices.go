@@ -89,8 +89,11 @@ func (l *LostServices) save() {
 func LostService(node string, s *berth.ServiceInstance) Problem {
 	p := KindServiceLost.New(Problem{Node: node, Service: s.Name}, node, s.ID, fmt.Sprint(s.CreateIndex))
 	p.Why = "that host has lost its data directory, and the catalog does not keep the definitions of checks"
-	p.Remedy = "On that host, run `" + RegisterCommand(s) + "`. That lacks the check: add -check-http or -check-tcp if " +
-		"it had one. " + p.Remedy
+	command, advice := RegisterCommand(s), "That lacks the check: add -check-http or -check-tcp if it had one. "
+	if strings.Contains(command, "hidden") {
+		advice += "Put the real value wherever a URL says hidden. "
+	}
+	p.Remedy = "On that host, run `" + command + "`. " + advice + p.Remedy
 	return p
 }
 
