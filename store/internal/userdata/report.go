@@ -36,6 +36,8 @@ func (s Server) entry(r *state.Reader, x row, other recovery.Baseline) string {
 	switch {
 	case x.difference == disputed, changedThere:
 		title += ", which the other side has changed or deleted"
+	case x.revokes():
+		title += ", which is still valid only if the command that wrote this file has said so"
 	case slices.Contains([]string{policies, roles, tokens, joinTokens}, x.Kind):
 		title += ", which this file only lists"
 	default:

@@ -77,7 +77,11 @@ func (j *joiner) agreeToSwitch(ctx context.Context, p *plan) error {
 	if len(j.host.status.Datacenters) > 0 && j.host.status.Cluster != p.cluster {
 		j.host.say("The token's cluster is not federated with %s.", problems.Names(j.host.status.Datacenters))
 	}
-	if !j.host.exporter().Announce(ctx, *p.data.Next, "the token's cluster") || j.host.DryRun || j.host.Agree == nil {
+	if !j.host.exporter().Announce(ctx, *p.data.Next, "the token's cluster") {
+		return nil
+	}
+	j.host.say("The join also deletes there any token that counts as revoked here.")
+	if j.host.DryRun || j.host.Agree == nil {
 		return nil
 	}
 	return j.host.Agree()
