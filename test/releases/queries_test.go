@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,17 +82,21 @@ func TestQueries_ThroughUpgradeAndRollback(t *testing.T) {
 		server.await("GET /v1/query/"+failover.Prefix+"a/execute", "127.0.1.1")
 
 		t.Log("both versions open the file and the journal without a server")
-		onDisk := func(file, text string) {
+		onDisk := func(text string, files ...string) {
 			eventually(t, func() error {
-				if !strings.Contains(readFile(t, host.dir, "data", file), text) {
-					return fmt.Errorf("%s lacks %s", file, text)
+				for _, file := range files {
+					if content, _ := os.ReadFile(filepath.Join(host.dir, "data", file)); strings.Contains(string(content), text) {
+						return nil
+					}
 				}
-				return nil
+				return fmt.Errorf("%v lack %s", files, text)
 			})
 		}
-		onDisk("replica.snapshot", failover.Query("a", nil).ID)
+		const file, journal = "replica.snapshot", "replica.snapshot.journal"
+		onDisk(failover.Query("a", nil).ID, file)
+		onDisk(failover.Query("b", nil).ID, file, journal) // the first save after a start rewrites the file
 		add("d", "127.0.1.4")
-		onDisk("replica.snapshot.journal", "127.0.1.4")
+		onDisk("127.0.1.4", journal)
 		host.stop(os.Kill)
 		server.stop(syscall.SIGTERM)
 		host.start(r.binary)
