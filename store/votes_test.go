@@ -18,7 +18,10 @@ import (
 func TestGiveWay_AVoteOutlastsALeaveUntilItCanBeSpared(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {
-		c := testcluster.New(t, testcluster.Options{Servers: 3, Disk: true})
+		pilot := berth.DefaultAutopilot()
+		pilot.CleanupDeadServers = false // else it may remove the dead server, after which the vote can be spared
+		configure := func(_ int, c *store.Config) { c.Autopilot = &pilot }
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Disk: true, Configure: configure})
 		c.WaitVoters(3, time.Minute)
 		i := c.WaitLeader(time.Minute)
 		leader, goes, dead := c.Nodes[i], c.Nodes[(i+1)%3], (i+2)%3
