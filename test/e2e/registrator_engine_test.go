@@ -32,6 +32,7 @@ func TestEngine_LiveRestore(t *testing.T) {
 	for _, n := range []string{"alive", "doomed"} {
 		testutil.Eventually(t, soon, 10*time.Millisecond, a.named(n))
 	}
+	testutil.Eventually(t, soon, 10*time.Millisecond, func() error { return catalogIsDocker(a, e) }) // DNS can be ahead of it
 	before, err := registered(a)
 	testutil.NoError(t, err)
 	for i, end := range []func(){e.Down, e.Kill} {
