@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -205,6 +204,9 @@ func (s operations) TransferLeader(_ context.Context, id string) error {
 	return berth.Rejected(fmt.Sprintf("id %q was not found in the Raft configuration", id))
 }
 
+// statusTimeout is how long a server may take to say how far its log goes.
+const statusTimeout = 2 * time.Second
+
 // progress asks the living servers how far their logs go, all at once, for 2 s at most; those that
 // do not answer are missing.
 func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
@@ -213,7 +215,7 @@ func (s *server) progress(ctx context.Context) map[string]consensus.Progress {
 	out := map[string]consensus.Progress{s.self.ID: s.raft.Progress()}
 	for _, srv := range s.directory.OtherServers() {
 		wg.Go(func() {
-			status, err := s.statusAt(ctx, srv.Addr)
+			status, err := lag.Ask(ctx, s.rpc, srv.Addr, statusTimeout)
 			if err != nil {
 				return
 			}
@@ -234,14 +236,8 @@ func (s *server) canVote(ctx context.Context, p consensus.Server) bool {
 	elsewhere := slices.ContainsFunc(s.directory.OtherServers(), func(srv member.Server) bool {
 		return srv.ID == p.ID && srv.Cluster != "" && !s.directory.Home.Includes(srv)
 	})
-	status, err := s.statusAt(ctx, cmp.Or(s.directory.AddressOf(p.ID), p.Addr))
+	status, err := lag.Ask(ctx, s.rpc, cmp.Or(s.directory.AddressOf(p.ID), p.Addr), statusTimeout)
 	return err == nil && !elsewhere && status.LastIndex > 0 && !status.Unwritable
-}
-
-// statusAt asks a server how far its log goes, for 2 s at most.
-func (s *server) statusAt(ctx context.Context, addr string) (status lag.Status, err error) {
-	err = s.rpc.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats", nil, &status, 2*time.Second)
-	return status, err
 }
 
 // RaftVerify compares the states of all servers at one index. It runs on the leader.

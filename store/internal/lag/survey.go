@@ -23,6 +23,12 @@ type Status struct {
 
 func (s Status) leads() bool { return s.LastContact == 0 }
 
+// Ask gets the status of the server at an address.
+func Ask(ctx context.Context, client *rpc.Client, addr string, limit time.Duration) (status Status, err error) {
+	err = client.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats", nil, &status, limit)
+	return status, err
+}
+
 // SurveyTimeout is how long a survey waits for responses.
 const SurveyTimeout = time.Second
 
@@ -51,10 +57,8 @@ func (s *Surveyor) Survey(
 	responses := make(chan response, len(addrs))
 	for _, addr := range addrs {
 		s.requests.Go(func() {
-			r := response{addr: addr}
-			r.err = s.client.CallJSON(ctx, http.MethodGet, addr, "/internal/store/stats",
-				nil, &r.status, rpc.ProbeTimeout)
-			responses <- r
+			status, err := Ask(ctx, s.client, addr, rpc.ProbeTimeout)
+			responses <- response{addr, status, err}
 		})
 	}
 	timeout := time.After(SurveyTimeout)
