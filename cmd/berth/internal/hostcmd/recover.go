@@ -133,15 +133,17 @@ func report(e *cli.Env, done hostinit.Recovered) error {
 
 // printLostServices reads the agent's file, since the list of problems does not say whether it is complete yet.
 func printLostServices(e *cli.Env, node, dataDir string) {
-	for end := time.Now().Add(returnLimit); ; {
-		lost, pending := problems.LoadLostServices(dataDir, false, nil).Problems(node)
-		if !pending || time.Now().After(end) || backoff.Sleep(e.Ctx, 200*time.Millisecond) != nil {
-			for _, p := range lost {
-				e.Printf("")
-				e.Paragraph("", p.What+". "+p.Remedy)
-			}
-			return
-		}
+	read := func() ([]problems.Problem, bool) {
+		return problems.LoadLostServices(dataDir, false, nil).Problems(node)
+	}
+	end := time.Now().Add(returnLimit)
+	lost, pending := read()
+	for pending && !time.Now().After(end) && backoff.Sleep(e.Ctx, 200*time.Millisecond) == nil {
+		lost, pending = read()
+	}
+	for _, p := range lost {
+		e.Printf("")
+		e.Paragraph("", p.What+". "+p.Remedy)
 	}
 }
 

@@ -217,8 +217,8 @@ api() { # METHOD PATH [BODY [DECODER]]
 	esac
 }
 get() { api GET "$1" || { unread=true; false; }; }
-readmark() { [ -n "$repeated" ] || { get "$mark?raw" && repeated=0${out%% *}; }; }
-unrepeated() { readmark && { [ "$1" -gt "$repeated" ] || { why='an earlier run has covered it'; false; }; }; }
+readmark() { if [ -z "$repeated" ]; then get "$mark?raw" && repeated=0${out%% *}; fi; }
+unrepeated() { readmark || return; [ "$1" -gt "$repeated" ] || { why='an earlier run has covered it'; false; }; }
 indexes() { printf %%s "$out" | grep -oE '"ModifyIndex":[0-9]+'; }
 found() { [ -n "$(indexes)" ]; } # by the last request
 unchanged() { get "$1" || return; for i in $(indexes); do [ "${i#*:}" -le "$since" ] || return; done; }
