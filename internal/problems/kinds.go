@@ -310,7 +310,7 @@ var (
 	KindNoFailureTolerance = declare("no-failure-tolerance", row{severity: Warning,
 		what:      "Datacenter $datacenter has no failure tolerance",
 		remedy:    "Add a third server. `berth operator autopilot state` shows the servers.",
-		openWhile: "there are only two servers, or too many lag; a lone server is fine"})
+		openWhile: "there are only two servers, too many lag, or a vote belongs to no host; a lone server is fine"})
 	KindMixedVersions = declare("mixed-versions", row{severity: Warning,
 		what:      "Datacenter $datacenter runs several versions of berth",
 		remedy:    "Finish the upgrade. `berth members` shows each agent's version.",
