@@ -108,10 +108,12 @@ func (st *savedStatus) makeMonotonic(wall time.Time) {
 	}
 }
 
-// HasUsedAPI reports whether the journal in a data directory has a trace of a service of the API, also of a deregistered one.
-func HasUsedAPI(dataDir string) bool {
-	lines, _ := os.ReadFile(datadir.ServiceJournal.In(dataDir).Path) // New reports a journal that cannot be read
-	return bytes.Contains(lines, []byte(`"k":"`+keyService))
+// KnowsService reports whether the agent has a service with this ID, or whether its journal shows that the API had
+// registered one. The journal keeps a deregistered service until it is compacted.
+func (a *Agent) KnowsService(id string) bool {
+	lines, _ := os.ReadFile(datadir.ServiceJournal.In(a.host.cfg.DataDir).Path) // New has reported a journal that cannot be read
+	key, _ := json.Marshal(keyService + id)                                     // a string
+	return len(a.ServicesWithID(id)) > 0 || bytes.Contains(lines, append([]byte(`"k":`), key...))
 }
 
 // openJournals opens both journals and loads what they have. Only New calls it.

@@ -208,14 +208,14 @@ var addProcessor = sync.OnceFunc(func() { runtime.GOMAXPROCS(runtime.GOMAXPROCS(
 
 // open makes all parts and binds all listeners; nothing runs yet.
 func (d *daemon) open(ctx context.Context) (err error) {
-	isNew := d.cfg.Store.SetUpByInit && isNewDataDir(d.cfg.Node.DataDir) // before the store saves a node ID
+	newID := d.cfg.Store.SetUpByInit && lacksNodeID(d.cfg.Node.DataDir) // before the store saves a node ID
 	if err = d.openStore(); disk.Full(err) {
 		err = d.awaitRoom(ctx, err)
 	}
 	if err != nil {
 		return err
 	}
-	d.lost = problems.LoadLostServices(d.cfg.Node.DataDir, isNew, d.part("problems"))
+	d.lost = problems.LoadLostServices(d.cfg.Node.DataDir, newID, d.part("problems"))
 	advertised.Save(d.cfg, d.log)
 	if err = d.openAgent(); err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"os/signal"
 	"time"
 
-	"berth/agent"
 	"berth/daemon/options"
 	"berth/internal/backoff"
 	"berth/internal/datadir"
@@ -27,11 +26,10 @@ func resolveDataDir(cfg *options.Config) error {
 	return nil
 }
 
-// isNewDataDir reports whether the host has neither a node ID nor API registrations. Neither shows a loss by itself:
-// `berth init` replaces the node ID of hosts with data too, and many hosts never use the API.
-func isNewDataDir(dir string) bool {
-	_, noID := os.Stat(datadir.NodeID.In(dir).Path)
-	return noID != nil && !agent.HasUsedAPI(dir)
+// lacksNodeID is true for an emptied data directory, and for one whose node ID `berth init` has moved aside.
+func lacksNodeID(dir string) bool {
+	_, err := os.Stat(datadir.NodeID.In(dir).Path)
+	return err != nil
 }
 
 // withRecoveryHint adds the remedy to the error of an agent whose files `berth recover` has changed only in part.

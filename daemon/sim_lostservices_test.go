@@ -106,6 +106,29 @@ func TestLostService_BesideAJournalWithoutRegistrations(t *testing.T) {
 	})
 }
 
+// A user may set the empty host up, and register devices there, before it joins its former cluster.
+func TestLostService_BesideNewerRegistrations(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		s, h := c.startWithNAS(true)
+		h.mustPut("/v1/agent/service/register", `{"Name":"printer"}`)
+		h.mustPut("/v1/agent/service/register", `{"Name":"old","ID":"nas <2>"}`)
+		h.wipe()
+		byInit := h.files
+		h.files = nil
+		c.cut(h, s)
+		h.start()
+		h.mustPut("/v1/agent/service/register", `{"Name":"printer"}`)
+		h.mustPut("/v1/agent/service/register", `{"Name":"old","ID":"nas <2>"}`)
+		h.mustPut("/v1/agent/service/deregister/nas%20%3C2%3E", "")
+		h.kill()
+		testutil.NoError(c.t, errors.Join(os.Remove(datadir.NodeID.In(h.dir).Path), os.Remove(datadir.NodeID.In(h.dir).Path+".sum")))
+		c.heal()
+		h.files = byInit
+		h.start()
+		c.within(usual, s.listsAsLost("nas"), s.hasInCatalog("printer", true))
+	})
+}
+
 func TestGiveWay_ADismissalCoversOneLossOfOneService(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		s, h := c.startWithNAS(true)

@@ -26,15 +26,15 @@ type LostServices struct {
 
 type savedLosses struct {
 	Version  uint64
-	Pending  bool // the data directory is new, and the agent has not read the catalog yet
+	Pending  bool // the node ID is new, and the agent has not read the catalog yet
 	Services []*berth.ServiceInstance
 }
 
-// LoadLostServices reads them from a data directory. If that is new, the next call of Compare looks for more.
-func LoadLostServices(dataDir string, isNew bool, log *slog.Logger) *LostServices {
+// LoadLostServices reads them from a data directory. If the host gets a new node ID, the next call of Compare looks for more.
+func LoadLostServices(dataDir string, newID bool, log *slog.Logger) *LostServices {
 	l := &LostServices{file: datadir.LostServices.In(dataDir), log: log}
 	l.saved, _, _ = datadir.LoadJSON[savedLosses](l.file, log) // this file is never refused
-	if isNew {
+	if newID {
 		l.saved.Pending = true
 		l.save()
 	}
@@ -42,15 +42,15 @@ func LoadLostServices(dataDir string, isNew bool, log *slog.Logger) *LostService
 }
 
 // Compare gets the catalog's services of this node, before anti-entropy removes those that the agent lacks.
-func (l *LostServices) Compare(inCatalog []*berth.ServiceInstance, agentHas func(*berth.ServiceInstance) bool) {
+func (l *LostServices) Compare(inCatalog []*berth.ServiceInstance, agentKnows func(id string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.saved.Pending {
 		return
 	}
 	for _, s := range inCatalog {
-		known := slices.ContainsFunc(l.saved.Services, func(lost *berth.ServiceInstance) bool { return lost.ID == s.ID })
-		if IsManual(s) && !agentHas(s) && !known {
+		listed := slices.ContainsFunc(l.saved.Services, func(lost *berth.ServiceInstance) bool { return lost.ID == s.ID })
+		if IsManual(s) && !listed && !agentKnows(s.ID) {
 			l.saved.Services = append(l.saved.Services, s)
 		}
 	}

@@ -22,7 +22,7 @@ func TestLostServices_ListsEachOnceAndNotConsul(t *testing.T) {
 	dir, inCatalog := t.TempDir(), []*berth.ServiceInstance{{ID: "consul", Name: "consul"}, {ID: "nas", Name: "nas"}}
 	for range 2 { // the host joins again, under another node ID
 		l := LoadLostServices(dir, true, testutil.Logger(t))
-		l.Compare(inCatalog, func(*berth.ServiceInstance) bool { return false })
+		l.Compare(inCatalog, func(string) bool { return false })
 		list, pending := l.Problems("a")
 		if pending || len(list) != 1 || list[0].Service != "nas" {
 			t.Errorf("got %v, pending: %v", list, pending)

@@ -44,6 +44,7 @@ type Store interface {
 
 // Agent syncs the host's services to the catalog.
 type Agent interface {
+	KnowsService(id string) bool
 	Overdue(serviceID string) bool
 	ServicesWithID(id string) []*berth.ServiceInstance
 	WatchEntries() <-chan struct{}
@@ -206,7 +207,7 @@ func (h *Reporter) Run(ctx context.Context) error {
 
 // FindLost gets the catalog's services of this node before each anti-entropy run.
 func (h *Reporter) FindLost(inCatalog []*berth.ServiceInstance) {
-	h.Lost.Compare(inCatalog, h.isRegistered)
+	h.Lost.Compare(inCatalog, h.Agent.KnowsService)
 }
 
 func (h *Reporter) isRegistered(s *berth.ServiceInstance) bool {

@@ -46,6 +46,7 @@ func (h *host) DismissCrash(string)             { h.crashes = nil }
 func (h *host) Watch() <-chan struct{}          { return h.containers.Wait() }
 
 func (h *host) ServicesWithID(string) []*berth.ServiceInstance { return nil }
+func (h *host) KnowsService(string) bool                       { return false }
 
 func (h *host) Explain(string) []berth.ContainerReport {
 	return []berth.ContainerReport{{Name: "shop-1", Named: []string{"shop", "cart", "shop"}}}
