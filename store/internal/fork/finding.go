@@ -127,7 +127,7 @@ func remedy(all []side, joinTokens bool) string {
 	if joinTokens && slices.ContainsFunc(all, func(s side) bool { return !s.Counted }) {
 		text += ", but only from berth 0.5.0 on, so upgrade an older server before its join"
 	} else if joinTokens {
-		text += ", and a report that repeats its other changes"
+		text += ", and a report of its other changes"
 	}
 	return text + `; "Old servers have returned" in docs/reference/repairs.md has more.`
 }
