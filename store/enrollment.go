@@ -25,7 +25,7 @@ func (s operations) admitGuests(domain string) {
 	enrollment.Listen(enrollment.Config{
 		Logger: s.log, Self: s.self, Directory: s.directory, RPC: s.rpc, Credentials: s.credentials,
 		Store: stateAdapter{s.router}, Router: routeAdapter{s.router}, Roster: s.rosterServer, Forks: s.forks,
-		UserData: s.cfg.userData(), Domain: domain, Absent: s.absent,
+		UserData: s.cfg.userData(), Domain: domain, Absent: s.absent, NeedsVote: s.quorumRule().Needs,
 		WANSeeds: slices.DeleteFunc(slices.Clone(s.cfg.Join.WAN), joiner.IsCommand),
 	})
 }

@@ -65,6 +65,7 @@ type Cluster struct {
 	KeyListed        bool // the key of the request is that of this node
 	KeyRevoked       bool
 	NameOfServer     bool // the roster lists a server under the new host's name
+	NeedsVote        bool // the key is that of a voter without which there is no quorum
 }
 
 // Founding is what the first server of another datacenter needs.

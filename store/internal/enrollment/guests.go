@@ -45,6 +45,8 @@ type Config struct {
 	Domain   string   // of DNS, which new hosts are told
 	WANSeeds []string // the addresses in retry_join_wan
 	Absent   bool     // this server is out of its cluster
+
+	NeedsVote func(ctx context.Context, id string) bool // as quorum.Rule.Needs
 }
 
 // Store is this server's copy of the replicated state, which has the join tokens.
@@ -166,6 +168,7 @@ func (e *guests) serveEnroll(w http.ResponseWriter, r *http.Request, host enroll
 		out.KeyListed, out.KeyRevoked = keyStatus(roster, host)
 		former, _ := roster.Named(host.Datacenter, host.Node)
 		out.NameOfServer = former.Server
+		out.NeedsVote = out.KeyListed && e.cfg.NeedsVote(r.Context(), former.NodeID)
 		out.Ping, _ = enroll.NewPing(e.cfg.Directory.LAN.Keys()[0]) // gossip has validated the key
 	} else {
 		out.Keys = plain.Each(e.cfg.Directory.LAN.Keys(), base64.StdEncoding.EncodeToString)

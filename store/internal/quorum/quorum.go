@@ -50,6 +50,12 @@ func (r Rule) CheckLeave(ctx context.Context, self string) error {
 	return c.err()
 }
 
+// Needs reports whether the other voters lack a quorum if a peer stops voting while it is still in raft.
+func (r Rule) Needs(ctx context.Context, id string) bool {
+	c := r.without(ctx, []string{id})
+	return c.voters > 0 && c.responding() <= (c.voters+1)/2
+}
+
 // without returns as soon as a majority has responded. It counts nothing if no vote would end.
 func (r Rule) without(ctx context.Context, ids []string) (c count) {
 	voters := slices.DeleteFunc(r.Peers(), func(p consensus.Server) bool { return !p.Voter })

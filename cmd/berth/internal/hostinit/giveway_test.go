@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/netip"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -128,4 +130,44 @@ func TestGiveWay_AFirstServersFileTakesTheBackupsDatacenter(t *testing.T) {
 		testutil.Equal(a.t, strings.Contains(a.config(), "east"), true)
 		testutil.Equal(a.t, slices.Contains(a.keys(), "old"), true)
 	})
+}
+
+// A server that has left without a leader keeps its vote. As a client it would lose the log and the certificate for that.
+func TestGiveWay_AJoinDropsOnlyAVoteThatCanBeSpared(t *testing.T) {
+	for name, tc := range map[string]struct{ third, dead, left, server, refused bool }{
+		"beside a dead server":        {third: true, dead: true, left: true, refused: true},
+		"of two servers":              {left: true, refused: true},
+		"of two, as a server":         {left: true, server: true},
+		"beside two servers":          {third: true, left: true},
+		"a member, beside a dead one": {third: true, dead: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			newSite(t).simulate(t, func(a, b *simHost) {
+				pair(b, a, true)
+				token := b.joinToken()
+				c := &simHost{t: b.t, name: "c", ip: netip.MustParseAddr(b.ip).Next().String(), root: filepath.Join(filepath.Dir(b.root), "c"), other: b}
+				defer c.stop()
+				if tc.third {
+					c.install().up().must(initJoin(token, true))
+				}
+				if tc.dead {
+					c.stop()
+				}
+				if a.stop(); tc.left {
+					testutil.NoError(a.t, datadir.Left.In(a.dataDir()).Save("left\n"))
+				}
+				testutil.NoError(a.t, a.start())
+				time.Sleep(time.Minute)
+
+				r := a.run(initJoin(token, tc.server), nil)
+				if tc.refused {
+					testutil.Equal(a.t, strings.Contains(fmt.Sprint(r.err), "`berth join ADDRESS`") && r.unchanged(), true)
+				} else {
+					testutil.NoError(a.t, r.err)
+				}
+				b.put("new")
+			})
+		})
+	}
 }
