@@ -114,9 +114,30 @@ func (s scene) recoverBackup() {
 	s.endFaults()
 	s.await("lead", func() error { return holds(h.leads(), h.String()+" does not lead") })
 	s.dc.load.ledger.rewind(s.dc.backup)
+	s.joinNewerServers(h)
 	back()
 	s.followDoctor(s.dc, h)
 	s.startLoad(s.dc)
+}
+
+// joinNewerServers is `berth join -wan` on a recovered server, for each datacenter of whose servers the backup knows none.
+func (s scene) joinNewerServers(h *host) {
+	b, err := store.ReadBackup(s.dc.backup.archive)
+	testutil.NoError(s.t, err)
+	isKnown := func(other *host) bool {
+		entry, _ := b.Roster.Named(other.config().Datacenter, other.Name)
+		return entry.Server
+	}
+	for _, dc := range s.datacenters {
+		if dc == s.dc || slices.ContainsFunc(dc.servers(), isKnown) {
+			continue
+		}
+		s.note("%s joins %s, whose servers are newer than the backup", h, dc.name)
+		s.insist("join "+dc.name, func() *host { return h }, func(_ context.Context, server *store.Store) error {
+			_, err := server.Join([]string{dc.servers()[0].IP}, true)
+			return err
+		})
+	}
 }
 
 // installBackup is `berth recover FILE` on a stopped host.

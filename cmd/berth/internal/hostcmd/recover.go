@@ -192,7 +192,8 @@ func printDatacenters(e *cli.Env, s recovery.Survey, done hostinit.Recovered) {
 	unreachable := s.Unreachable()
 	for _, name := range unreachable {
 		if name == s.Primary {
-			e.Printf("\nThe primary datacenter, %s, does not respond. If it is lost for good, run `berth recover` here again.", name)
+			e.Printf("\nThe primary datacenter, %s, does not respond. If its servers are newer than the backup, run "+
+				"`berth join -wan ADDRESS` here, with the address of one. If it is lost for good, run `berth recover` here again.", name)
 			continue
 		}
 		e.Printf("\nNo server of %s responds. Start its servers, and check the link. Only if you know that they are lost for "+
