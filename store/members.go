@@ -17,7 +17,10 @@ func (s *Store) Members(wan bool) []berth.Member {
 		case roster == nil, m.Status != berth.MemberFailed:
 			return false
 		case wan:
-			return roster.Removed(dc, strings.TrimSuffix(m.Name, "."+dc)) || roster.Retired(m.Tags["id"]) // a client may have its name
+			node := strings.TrimSuffix(m.Name, "."+dc)
+			host, listed := roster.Named(dc, node)
+			isClient := listed && !host.Server // it takes no former server's place in this pool
+			return isClient || roster.Removed(dc, node)
 		case s.cfg.Server, m.Tags["role"] == member.RoleServer:
 			return roster.Removed(dc, m.Name)
 		}

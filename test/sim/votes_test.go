@@ -161,3 +161,37 @@ func TestReinstall_InEitherRole(t *testing.T) {
 		})
 	}
 }
+
+// The backup's roster has never listed the former server, while the other datacenter's gossip still has it.
+func TestReinstall_BeforeAnOlderBackupIsRecovered(t *testing.T) {
+	prepare := func(s scene) {
+		s.await("back up the roster", func() error {
+			s.saveSnapshot(s.dc)
+			b, err := store.ReadBackup(s.dc.backup.archive)
+			return holds(err == nil && b.Roster != nil, "the first server has yet to store it")
+		})
+		older := s.dc.backup
+		s.federate()
+		voters(3)(s)
+		s.reinstall(false)
+		s.endHistory()
+		s.dc.backup = older
+	}
+	simulate(t, plan{steps: []step{{operation: operation{t.Name(), prepare, scene.recoverBackup}, pause: time.Second}}})
+}
+
+func TestGiveWay_TheWANListsADeadServerThatWasAClient(t *testing.T) {
+	scenario(t, func(s scene, servers []*host, client *host) {
+		up := client.down(powerOff)
+		client.config().DataDir, client.config().Server = testcluster.Of(s.t).NewDir(), true
+		s.enrollAt(client, s.dc, s.dc.leader)
+		up()
+		s.await("converge", s.converged)
+		up = client.down(powerOff)
+		s.await("list the dead server", func() error {
+			isDead := func(m berth.Member) bool { return m.Name == client.String() && m.Status == berth.MemberFailed }
+			return holds(slices.ContainsFunc(servers[0].Members(true), isDead), client.String()+" is not listed as failed")
+		})
+		up()
+	})
+}
