@@ -132,12 +132,13 @@ func TestGiveWay_AFirstServersFileTakesTheBackupsDatacenter(t *testing.T) {
 	})
 }
 
-// A server that has left without a leader keeps its vote. As a client it would lose the log and the certificate for that.
+// A server that has left without a leader keeps its vote. A new join would take its log away, in either role.
 func TestGiveWay_AJoinDropsOnlyAVoteThatCanBeSpared(t *testing.T) {
 	for name, tc := range map[string]struct{ third, dead, left, server, refused bool }{
 		"beside a dead server":        {third: true, dead: true, left: true, refused: true},
 		"of two servers":              {left: true, refused: true},
-		"of two, as a server":         {left: true, server: true},
+		"of two, as a server":         {left: true, server: true, refused: true},
+		"beside two, as a server":     {third: true, left: true, server: true},
 		"beside two servers":          {third: true, left: true},
 		"a member, beside a dead one": {third: true, dead: true},
 	} {

@@ -225,8 +225,8 @@ func (j *joiner) planMembership(t jointoken.Token, c enroll.Cluster) (*plan, err
 		if err := j.checkMove(c); err != nil {
 			return nil, err
 		}
-	case c.NeedsVote && j.host.hasLeft() && j.inRaft() && !j.server:
-		return nil, errors.New("this server has left, but the quorum still needs its vote, so it cannot become a client: " +
+	case c.NeedsVote && j.host.hasLeft() && j.inRaft():
+		return nil, errors.New("this server has left, but the quorum still needs its vote, which a new join would cost: " +
 			"run `berth join ADDRESS` here, with the address of a server")
 	case c.KeyRevoked, j.host.status.Removed, j.host.status.Server && (j.host.hasLeft() || !j.inRaft() && !j.server):
 		p.enters = true // without its raft log, which the other servers have too
