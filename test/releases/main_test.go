@@ -24,8 +24,18 @@ const root = "../.."
 // candidate is the binary built from this tree.
 var candidate string
 
+// candidateVariable passes the candidate on to a process of testutil.Offline, which would otherwise build it again.
+const candidateVariable = "RELEASES_CANDIDATE"
+
 func TestMain(m *testing.M) {
 	testagent.KeepRoutes() // building the releases and comparing their Go API downloads modules
+	// The tests mostly wait for agents. -parallel is parsed later, and still wins.
+	_ = flag.Set("test.parallel", "8")
+	if os.Getenv(testutil.OfflineVariable) != "" {
+		candidate = os.Getenv(candidateVariable)
+		m.Run()
+		return
+	}
 	dir, err := os.MkdirTemp("", "berth-candidate")
 	if err != nil {
 		panic(err)
@@ -36,8 +46,9 @@ func TestMain(m *testing.M) {
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("cannot build berth: %v\n%s", err, out))
 	}
-	// The tests mostly wait for agents. -parallel is parsed later, and still wins.
-	_ = flag.Set("test.parallel", "8")
+	if err := os.Setenv(candidateVariable, candidate); err != nil {
+		panic(err)
+	}
 	m.Run()
 }
 
