@@ -127,6 +127,7 @@ func localCatalog() (c catalog) {
 	c.add("n1", "backed", "10.1.0.9", passing, nil)
 	c.add("n2", "backed", "10.1.0.10", passing, metadata{berth.MetaDNSBackup: "true"})
 	c.add("n1", "away", "10.1.0.11", critical, withNames("away.lan."), "near")
+	c.add("leaving", "away", "10.1.0.13", critical, withNames("was-away.lan."))
 	c.add("n1", "n2", "10.1.0.12", critical, nil)
 	for i := range largeInstances {
 		c.add("n1", "large", fmt.Sprint("10.64.0.", i+1), passing, withNames("large.lan."))
@@ -202,7 +203,7 @@ func (c *catalog) addLabel(kind, name string) {
 	}
 	meta := metadata{proxied.MetaScheme: "http", proxied.MetaPaths: proxied.EncodePaths([]string{""})}
 	maps.Copy(meta, labelKinds[kind])
-	meta[berth.MetaNames] = "proxied-" + kind + ".container"
+	meta[berth.MetaNames] = strings.NewReplacer("*.", "", ".", "-").Replace(name) + ".container"
 	if !proxied.Proposes(meta) {
 		meta[berth.MetaNames] += " " + name + "."
 	}

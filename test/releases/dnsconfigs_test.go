@@ -45,6 +45,7 @@ dns_config:
       alias-away.lan: away.service.consul
       alias-offer.lan: pending-none.proven.example
       alias-query.lan: q1.query.consul
+      alias-cdn.lan: a-cname.example.net
       chain.lan: alias.lan
       circle.lan: circle.lan
     txt: {text.lan: [a], text-none.lan: [b], text.tree.lan: [c], text.closed.lan: [d], warned.service.consul: [e]}

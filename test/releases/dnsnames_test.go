@@ -60,8 +60,8 @@ nas.service.consul unknown.service.consul host.service.consul
 n1.node.consul n6.node.consul named.node.consul unknown.node.consul
 0a000001.addr.consul fd000000000000000000000000000006.addr.consul zz.addr.consul
 q1.query.consul _q1._tcp.query.consul q-down.query.consul q-far.query.consul unknown.query.consul
-shop-web-1.container.consul shop_web_1.container.consul down-1.container.consul proxied-claimed.container.dc2.consul
-proxied-unserved.container.dc9.consul unknown.container.consul web.shop.project.consul web.shop.project.dc2.consul
+shop-web-1.container.consul shop_web_1.container.consul down-1.container.consul shop-web-1.container.dc2.consul
+moved-proven-example.container.consul unknown.container.consul web.shop.project.consul web.shop.project.dc2.consul
 web.short.consul blue.web.short.consul down.short.consul unknown.short.consul blue.node.short.consul n1.node.short.consul
 web.service.consul.short.consul n1.node.consul.short.consul web.short.consul.short.consul web.service.alt.test.short.consul
 my-app.service.consul.short.consul backed.service.consul.short.consul six.service.consul.short.consul
@@ -74,7 +74,7 @@ my-app.service.consul backed.service.consul.test a.closed.consul closed.consul a
 
 const singleLabels = `
 . web my_app www n1 n2 shop-web-1 down down-none down-1 warned nas external away wpad unknown none fails printer
-filehost record masqhost proxied-claimed lan example
+filehost record masqhost moved-proven-example lan example
 `
 
 const searchedNames = `
@@ -101,7 +101,7 @@ const configuredNames = `
 static.lan below.static.lan printer.lan filehost.lan text.lan text-none.lan _ldap._tcp.lan _tcp.lan a.wild.lan a.b.wild.lan
 wild.lan own.wild.lan a.own.wild.lan tree.lan a.tree.lan b.tree.lan text.tree.lan a.blocked.example parent-none.example
 text.closed.lan alias.lan alias-out.lan alias-none.lan alias-fails.lan alias-host.lan alias-far.lan alias-away.lan
-alias-offer.lan alias-query.lan chain.lan circle.lan
+alias-offer.lan alias-query.lan alias-cdn.lan chain.lan circle.lan
 routed.lan a.routed.lan b.routed.lan closed.lan a.closed.lan b.closed.lan routed.example a.routed.example
 a.open.routed.example a.closed.routed.example a.equal.example a.longer.routed.example a.shorter.example a.own.shorter.example
 masq.lan a.masq.lan b.masq.lan record.lan below.record.lan masqhost.lan masqalias.lan masqtext.lan mail.lan _sip._udp.lan
@@ -119,7 +119,7 @@ _http._tcp.gone.added.example external.added.example static.added.example a.clos
 unread.added.example unknown.added.example none.added.example fails.added.example
 to--shop.added.example to--external.added.example to--down.added.example to--static.added.example to--shop.lan
 to--unknown.added.example to--to--shop.added.example to--claimed-none.proven.example
-away.proven.example offer.proven.example a.wildcard-none.proven.example b.wildcard-public.proven.example
+was-away.lan away.proven.example offer.proven.example a.wildcard-none.proven.example b.wildcard-public.proven.example
 b.wildoffer-none.proven.example _ldap._tcp.claimed-public.proven.example _http._tcp.pending-public.proven.example
 a.closed.proven.example a.masq.proven.example a.routed.proven.example moved.proven.example
 a.closed.labels.example a.masq.labels.example a.routed.labels.example moved.labels.example
