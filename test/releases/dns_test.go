@@ -284,6 +284,9 @@ func recordLines(records []dns.RR) (lines []string) {
 				h.Ttl = ttl
 			}
 		}
+		if h.Rrtype != dns.TypeOPT && h.Ttl > 0 && h.Ttl < addedDomainTTL {
+			h.Ttl = addedDomainTTL
+		}
 		if soa, ok := rr.(*dns.SOA); ok {
 			soa.Serial = 0
 		}

@@ -39,7 +39,7 @@ func startDatacenters(t *testing.T, binary string) *agent {
 	for _, service := range []string{"away", "only-far", "web", "away.proven.example", "offer.proven.example"} {
 		server.await("PUT /v1/failover/" + service + ` {"Datacenters":["dc2"]}`)
 	}
-	server.await(`POST /v1/query {"Name":"q1","Service":{"Service":"web"},"DNS":{"TTL":"7s"}}`)
+	server.await(`POST /v1/query {"Name":"q1","Service":{"Service":"web"},"DNS":{"TTL":"47s"}}`)
 	server.await(`POST /v1/query {"Name":"q-down","Service":{"Service":"down"}}`)
 	server.await(`POST /v1/query {"Name":"q-far","Service":{"Service":"away","Failover":{"Datacenters":["dc2"]}}}`)
 	return server
@@ -110,7 +110,7 @@ func localCatalog() (c catalog) {
 	c.add("n2", "web", "10.1.0.2", warning, nil, "green", "a.b")
 	c.add("n2", "web", "10.1.0.3", critical, nil, "red")
 	c.add("n6", "web", "", passing, nil, "blue")
-	c.add("n1", "my-app", "10.1.0.4", passing, metadata{berth.MetaDNSTTL: "9s"})
+	c.add("n1", "my-app", "10.1.0.4", passing, metadata{berth.MetaDNSTTL: "48s"})
 	c.add("n1", "warned", "10.1.0.5", warning, nil)
 	c.add("n1", "down", "10.1.0.6", critical, withNames("down-1.container down.lan. down.added.example."))
 	c.add("n1", "down-none", "10.1.0.6", critical, nil)

@@ -132,7 +132,7 @@ var dnsConfigs = []dnsConfig{
 			"web.service.consul.short.consul A":         "A 10.0.0.1",
 			"shop-web-1.container.consul A":             "A 10.0.0.1",
 			"web.shop.project.consul A":                 "A 10.0.0.1",
-			"q1.query.consul A":                         "7 IN A 10.0.0.1",
+			"q1.query.consul A":                         "47 IN A 10.0.0.1",
 			"web.service.dc2.consul A":                  "A 10.2.0.1",
 			"away.service.consul A":                     "A 10.2.0.2",
 			"only-far.lan A":                            "A 10.2.0.3",

@@ -13,11 +13,12 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// No configured TTL may be within maxCountdown below those of the upstreams.
+// No configured TTL may be within maxCountdown below those of the upstreams, or between 0 and addedDomainTTL.
 const (
 	upstreamTTL         = 3000
 	upstreamNegativeTTL = 800
 	maxCountdown        = 600
+	addedDomainTTL      = 30 // berth's limit for forwarded records below an added domain
 )
 
 // upstream is the DNS server at 127.0.53.N. All its records have that number, so a response shows its route.
