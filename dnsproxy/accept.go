@@ -81,7 +81,7 @@ func (l *acceptLoop) accept(ctx context.Context) error {
 	case !l.s.conns.add(t):
 		l.c.refusedConns.Add(1)
 		t.close()
-	case !l.s.admits(l.s.zones.set.Load(), src.Addr()):
+	case !l.s.admits(src.Addr()):
 		l.c.refused.Add(1)
 		t.close()
 	default:

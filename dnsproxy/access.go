@@ -86,9 +86,9 @@ func (s *Server) limited(q *wire.Query, reply, out []byte, now time.Time, c *cou
 }
 
 // refuse makes the reply to a client that may not ask, in no more bytes than the question had.
-func refuse(q *wire.Query, set *settings, out []byte, c *counters) []byte {
+func (s *Server) refuse(q *wire.Query, out []byte, c *counters) []byte {
 	c.refused.Add(1)
-	if set.access.Drop {
+	if s.access.Load().Drop {
 		return nil
 	}
 	ede := dns.ExtendedErrorCodeProhibited
@@ -110,15 +110,25 @@ func validSource(src netip.AddrPort) bool {
 
 var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
-// allowed tells whether a client may ask. It runs before all other work.
-func (s *settings) allowed(ip netip.Addr) bool {
-	ip = ip.WithZone("")
-	for i := range s.access.Allow {
-		if s.access.Allow[i].Contains(ip) {
+// setAccess puts the access list in force. Its default depends on the interfaces.
+func (s *Server) setAccess(c *Config) {
+	access := c.Access
+	if access.Allow == nil {
+		access.Allow = c.defaultAllow()
+	}
+	s.access.Store(&access)
+}
+
+// admits reports whether a client may ask. By default this host's containers may, also those on a
+// bridge with a name of the user's choice.
+func (s *Server) admits(ip netip.Addr) bool {
+	plain := ip.WithZone("")
+	for _, net := range s.access.Load().Allow {
+		if net.Contains(plain) {
 			return true
 		}
 	}
-	return false
+	return s.networks != nil && s.config.Load().Access.Allow == nil && s.networks(ip) != ""
 }
 
 // maxReply is the size of the largest reply to a client. Replies to networks beyond this site are small, so that spoofed

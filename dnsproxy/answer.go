@@ -1,6 +1,7 @@
 package dnsproxy
 
 import (
+	"berth"
 	"time"
 
 	"berth/dnsproxy/wire"
@@ -38,7 +39,7 @@ type answer struct {
 	partial  bool      // a cut set is useful without TC (A, AAAA, ANY)
 	dated    bool      // the first of recs is an SOA without its serial
 
-	lookup lookups.Mark // see markLookup
+	lookup lookups.Mark // how to count a query that gets this response
 
 	auth []record // AUTHORITY
 	meta []record // ADDITIONAL; dropped first
@@ -46,14 +47,29 @@ type answer struct {
 	soa  []byte   // AUTHORITY of negative answers: a whole record, without its serial
 }
 
-// source is what an answer was made from, which tells when it is stale.
+// When a cut UDP response has the TC bit, other than by wantsTC's own rule.
+const (
+	truncateAlways = "always"
+	truncateNever  = "never"
+)
+
+// responseSettings are what responses need of the configuration. A response is stale under any other pointer.
+type responseSettings struct {
+	Truncate  string            // dns_config.truncate
+	LastKnown bool              // an empty response gets the records of the one that it replaces
+	Bridges   *berth.Bridges    // of this host
+	Loaded    *responseSettings // the same in all copies that differ only in Bridges
+}
+
+// source is what a response was made from, which tells when it is stale.
 type source struct {
-	set     *settings
+	set     *responseSettings
 	version *version // of the catalog's rows; nil: the answer depends on settings only
 	seen    uint64   // version when the answer was made
 	own     bool     // version is of one service or node
 	empty   bool     // no instance of the service is healthy
 	brief   bool     // it also depends on a failover datacenter, so it expires after briefAge
+	once    bool     // it holds for one query only, and is not stored
 	born    int64    // hostclock.Steady
 	key     string   // name and type, if the answer is kept
 	size    int64    // in bytes, if the answer is kept
@@ -79,7 +95,7 @@ func (a *answer) record(i int) *record {
 }
 
 // fresh tells whether the answer still agrees with catalog and settings.
-func (a *answer) fresh(set *settings, now time.Time) bool {
+func (a *answer) fresh(set *responseSettings, now time.Time) bool {
 	limit := maxAge
 	if a.brief {
 		limit = briefAge
@@ -132,7 +148,7 @@ func (a *answer) answers(q *wire.Query, out []byte, room int) (_ []byte, n int, 
 	}
 	if a.udpLimit > 0 && !q.TCP && q.Limit == dns.MinMsgSize && want-a.lead > a.udpLimit {
 		// TC would send the client to TCP for all records, so Consul sets it only on request.
-		want, cut = a.lead+a.udpLimit, a.set.zone.Truncate == TruncateAlways
+		want, cut = a.lead+a.udpLimit, a.set.Truncate == truncateAlways
 	}
 	perm := order(q, a.count())
 	for i := range want {
@@ -219,10 +235,10 @@ func (a *answer) wantsTC(q *wire.Query, n int) bool {
 		return true
 	}
 	if a.set != nil {
-		switch a.set.zone.Truncate {
-		case TruncateAlways:
+		switch a.set.Truncate {
+		case truncateAlways:
 			return true
-		case TruncateNever:
+		case truncateNever:
 			return false
 		}
 	}

@@ -24,7 +24,9 @@ func (s *Server) followBridges(ctx context.Context) error {
 	changed := sockets.Changes(ctx)
 	for {
 		began, pause := time.Now(), bridgesPause
-		s.refreshAllowed()
+		s.reload.Lock()
+		s.setAccess(s.config.Load())
+		s.reload.Unlock()
 		if changed != nil { // else the kernel reports no changes, and this loop polls
 			pause = min(pause, bridgesPauseFactor*time.Since(began))
 			select {
@@ -38,35 +40,6 @@ func (s *Server) followBridges(ctx context.Context) error {
 	}
 }
 
-func (s *Server) refreshAllowed() {
-	s.reload.Lock()
-	defer s.reload.Unlock()
-	cfg := s.config.Load()
-	if cfg.Access.Allow != nil {
-		return
-	}
-	// New settings invalidate cached responses, so a container's link-local address is no change.
-	next, nets := *s.zones.set.Load(), cfg.defaultAllow()
-	if public := cfg.changingNets(nets); !slices.Equal(public, next.publicNets) {
-		next.access.Allow, next.publicNets = nets, public
-		s.zones.set.Store(&next)
-	}
-}
-
-// publicNets returns those of nets that are neither private nor link-local.
-func publicNets(nets []netip.Prefix) []netip.Prefix {
-	return slices.DeleteFunc(slices.Clone(nets), func(p netip.Prefix) bool {
-		return isLocal(p.Addr())
-	})
-}
-
-// admits reports whether a client may ask. By default this host's containers may, also those on a
-// bridge with a name of the user's choice.
-func (s *Server) admits(set *settings, ip netip.Addr) bool {
-	return set.allowed(ip) ||
-		s.networks != nil && s.config.Load().Access.Allow == nil && s.networks(ip) != ""
-}
-
 // current returns the settings, which include the bridges. When those have changed, so may any address in an answer.
 func (s *Server) current() *settings {
 	set := s.zones.set.Load()
@@ -74,11 +47,11 @@ func (s *Server) current() *settings {
 		return set
 	}
 	bridges := s.bridges()
-	if bridges == set.bridges {
+	if bridges == set.Bridges {
 		return set
 	}
 	next := *set
-	next.bridges = bridges
+	next.Bridges = bridges
 	s.zones.set.CompareAndSwap(set, &next) // after a reload in between, the next query does this again
 	return &next
 }
@@ -88,7 +61,7 @@ func (set *settings) isOwn(ip netip.Addr) bool {
 	if ip = ip.Unmap(); ip == set.self {
 		return true
 	}
-	return set.bridges != nil && slices.ContainsFunc(set.bridges.List, func(b berth.Bridge) bool { return b.Gateway == ip })
+	return set.Bridges != nil && slices.ContainsFunc(set.Bridges.List, func(b berth.Bridge) bool { return b.Gateway == ip })
 }
 
 // sharedLink returns the subnet of the agent's own container that a client is in, or "". Without an engine, that is all

@@ -131,8 +131,8 @@ const (
 // When a cut UDP answer carries the TC bit.
 const (
 	TruncateAuto   = "auto"
-	TruncateAlways = "always"
-	TruncateNever  = "never"
+	TruncateAlways = truncateAlways
+	TruncateNever  = truncateNever
 )
 
 // Whether the catalog's reverse name of an address comes before the site's.

@@ -54,7 +54,8 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		if i > 0 {
 			if p, ok := b.fromHost(v, "*."+name, "", srv); ok {
 				if p.partial && z.reserved(labels, b.scope.except) {
-					p.partial, p.once = false, true
+					p.partial = false
+					p = p.onceIf(true)
 				}
 				return p, true
 			}
@@ -71,7 +72,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 	if z.reserved(labels, b.scope.except) {
 		name := strings.Join(labels, ".") + "."
 		proven := z.hosts.recent.Claim(name).Label && z.hosts.needsProof(name)
-		return plan{answer: b.nxdomain(), once: true, proven: proven, unserved: srv != (srvService{})}, true
+		return plan{answer: b.nxdomain(), proven: proven, unserved: srv != (srvService{})}.onceIf(true), true
 	}
 	return plan{}, false
 }
@@ -125,8 +126,7 @@ func (b *build) fromHost(v View, name, tag string, srv srvService) (plan, bool) 
 	p := site.fromInstances(service, entries, own, tag, srv)
 	p.proven = slices.ContainsFunc(entries, isProxied) && b.zones.hosts.needsProof(name)
 	p.partial = p.proven && !b.zones.hosts.mayReserve(name, own, b.zones.checkRules())
-	p.once = p.once || p.proven && !slices.ContainsFunc(own, hasRoot) // its reservation ends without a commit
-	return p, true
+	return p.onceIf(p.proven && !slices.ContainsFunc(own, hasRoot)), true // its reservation ends without a commit
 }
 
 // holders returns the instances of a service that have the name themselves: containers of one image are one service

@@ -104,11 +104,3 @@ func (c *Config) defaultAllow() []netip.Prefix {
 	}
 	return nets
 }
-
-// changingNets returns the part of defaultAllow that depends on the interfaces.
-func (c *Config) changingNets(nets []netip.Prefix) []netip.Prefix {
-	if c.Dnsmasq != nil && c.Dnsmasq.Listen.LocalOnly {
-		return nets
-	}
-	return publicNets(nets)
-}

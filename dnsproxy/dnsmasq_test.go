@@ -89,9 +89,9 @@ func TestDnsmasq_DropsItselfAsServerOfADomain(t *testing.T) {
 func TestDnsmasq_IsNoOpenResolver(t *testing.T) {
 	public, routed := netip.MustParseAddr("192.88.99.1"), netip.MustParseAddr("fdab:cd12:3456::1")
 	for text, wantRouted := range map[string]bool{"listen-address=0.0.0.0": true, "local-service": false} {
-		set := start(t, sample(), withDnsmasq(t, text)).zones.set.Load()
-		testutil.Equal(t, set.allowed(netip.MustParseAddr("127.0.0.1")), true)
-		testutil.Equal(t, set.allowed(public), false)
-		testutil.Equal(t, set.allowed(routed), wantRouted)
+		s := start(t, sample(), withDnsmasq(t, text))
+		testutil.Equal(t, s.admits(netip.MustParseAddr("127.0.0.1")), true)
+		testutil.Equal(t, s.admits(public), false)
+		testutil.Equal(t, s.admits(routed), wantRouted)
 	}
 }

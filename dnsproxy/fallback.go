@@ -49,8 +49,7 @@ func (z *zones) checkRules() choice.Rules {
 
 // rules are those for the datacenter that the response is about. Like a View, they are read after the version.
 func (b *build) rules() choice.Rules {
-	r := choice.Rules{OnlyPassing: b.set.zone.OnlyPassing, Hold: b.set.zone.HoldLastHealthy}
-	r.LastKnown = b.set.zone.EmptyService == EmptyLastKnown
+	r := choice.Rules{OnlyPassing: b.set.zone.OnlyPassing, Hold: b.set.zone.HoldLastHealthy, LastKnown: b.set.LastKnown}
 	if r.Hold > 0 {
 		r.Now = b.now()
 	}

@@ -88,6 +88,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	set.manyRoutes = len(cfg.Domains) > 0 || set.site.hasOwnServers()
 	changed := s.forwarder.Configure(cfg, c.Cache)
 	s.zones.set.Store(set)
+	s.setAccess(c)
 	return changed
 }
 

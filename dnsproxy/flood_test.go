@@ -115,9 +115,9 @@ func TestFlood_WaitersOfOneName(t *testing.T) {
 
 func TestForwarder_WhatClientsElsewhereGet(t *testing.T) {
 	h := newHandler(t, sample(), "www.example.com.", dns.TypeANY, false)
-	set := *h.s.zones.set.Load()
-	set.access.Allow = append(set.access.Allow, netip.MustParsePrefix("0.0.0.0/0"))
-	h.s.zones.set.Store(&set)
+	access := *h.s.access.Load()
+	access.Allow = append(access.Allow, netip.MustParsePrefix("0.0.0.0/0"))
+	h.s.access.Store(&access)
 	reply := h.from("172.17.0.9:4000").once()
 	testutil.Equal(t, []bool{len(reply) == len(h.raw), reply[2]&2 != 0}, []bool{true, true}) // TC: ask over TCP
 	reply = h.from("8.8.8.8:53").once()

@@ -207,9 +207,9 @@ func TestServer_Access(t *testing.T) {
 	cached := newHandler(t, sample(), "www.example.com.", dns.TypeA, true)
 	cached.cached(t, "www.example.com. 300 A 192.0.2.1")
 	testutil.Equal(t, int(cached.from("8.8.8.8:9").once()[3]&0xf), dns.RcodeRefused) // before the cache
-	set := *h.s.zones.set.Load()
-	set.access.Drop = true
-	h.s.zones.set.Store(&set)
+	access := *h.s.access.Load()
+	access.Drop = true
+	h.s.access.Store(&access)
 	if h.from("8.8.8.8:9").once() != nil {
 		t.Error("there is a reply although drop_refused is set")
 	}
@@ -226,9 +226,9 @@ func TestServer_ReplySizeByClient(t *testing.T) {
 			t.Errorf("%s got %d bytes, limit %d", src, n, limit)
 		}
 	}
-	set := *h.s.zones.set.Load()
-	set.access.Allow = append(set.access.Allow, netip.MustParsePrefix("0.0.0.0/0"))
-	h.s.zones.set.Store(&set)
+	access := *h.s.access.Load()
+	access.Allow = append(access.Allow, netip.MustParsePrefix("0.0.0.0/0"))
+	h.s.access.Store(&access)
 	if n := len(h.from("8.8.8.8:9").once()); n > wire.MaxUDP || n < 1100 {
 		t.Errorf("%d bytes to the world", n)
 	}
@@ -240,9 +240,9 @@ func TestServer_ReplySizeByClient(t *testing.T) {
 
 func TestServer_RateLimit(t *testing.T) {
 	h := newHandler(t, sample(), "web.service.consul.", dns.TypeA, false)
-	set := *h.s.zones.set.Load()
-	set.access.Allow = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
-	h.s.zones.set.Store(&set)
+	access := *h.s.access.Load()
+	access.Allow = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")}
+	h.s.access.Store(&access)
 	count := func(src string, n int) (full, cut, none int) {
 		h.from(src)
 		for range n {

@@ -13,11 +13,11 @@ import (
 // useLastKnown gives an empty response the records of old, the previous one. It leaves out addresses in bridges that
 // were created in between: these are withheld now, or were those of a removed network, and lead to other containers.
 func (a *answer) useLastKnown(old *answer) {
-	if old == nil || old.set.loaded != a.set.loaded {
+	if old == nil || old.set.Loaded != a.set.Loaded {
 		return
 	}
 	last := *old
-	if added := addedBridges(old.set.bridges, a.set.bridges); len(added) > 0 {
+	if added := addedBridges(old.set.Bridges, a.set.Bridges); len(added) > 0 {
 		inAdded := func(body []byte) bool { return inBridges(body, added) }
 		last.recs, last.pooled = nil, nil
 		for i := range old.count() {

@@ -201,6 +201,7 @@ func serviceNames(entries []*berth.HealthEntry) (names []string) {
 type queryServices struct {
 	Remote
 	dc    string
+	seed  maphash.Seed
 	slots [256]atomic.Pointer[queryService]
 }
 
@@ -214,7 +215,7 @@ func (r *queryServices) watch(cfg *Config) Remote {
 	if cfg.Remote == nil {
 		return nil
 	}
-	r.Remote, r.dc = cfg.Remote, strings.ToLower(cfg.Datacenter)
+	r.Remote, r.dc, r.seed = cfg.Remote, strings.ToLower(cfg.Datacenter), maphash.MakeSeed()
 	return r
 }
 
@@ -222,7 +223,7 @@ func (r *queryServices) slot(dc, name string) (*atomic.Pointer[queryService], ui
 	if dc == r.dc {
 		dc = ""
 	}
-	hash := maphash.Comparable(seed, [2]string{dc, name})
+	hash := maphash.Comparable(r.seed, [2]string{dc, name})
 	return &r.slots[hash%uint64(len(r.slots))], hash
 }
 

@@ -80,8 +80,7 @@ func (in *inquiry) address(q *wire.Query) plan {
 	if found || unsure && offer.leftAlone {
 		return p
 	}
-	offer.once = offer.once || unsure
-	return offer
+	return offer.onceIf(unsure)
 }
 
 // findAddress reports whether the host that q is about has an address of either family within a scope. unsure

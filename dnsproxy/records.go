@@ -12,7 +12,7 @@ import (
 
 // answer is an authoritative answer without records.
 func (b *build) answer() *answer {
-	return &answer{source: source{set: b.set, brief: b.brief}, aa: true, sorted: b.sorted, ede: wire.NoEDE}
+	return &answer{source: source{set: &b.set.responseSettings, brief: b.brief}, aa: true, sorted: b.sorted, ede: wire.NoEDE}
 }
 
 // nxdomain says that the name does not exist.
@@ -31,7 +31,7 @@ func (b *build) nodata() *answer {
 
 // servfail says that there is no answer, and why.
 func (b *build) servfail(ede uint16) *answer {
-	return &answer{source: source{set: b.set}, rcode: dns.RcodeServerFailure, ede: ede}
+	return &answer{source: source{set: &b.set.responseSettings}, rcode: dns.RcodeServerFailure, ede: ede}
 }
 
 // soa is the SOA record for a negative answer (RFC 2308), without its serial. The owner is the longest configured zone that

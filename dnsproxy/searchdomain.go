@@ -74,7 +74,5 @@ func (z *zones) inDomain(b *build, labels []string) plan {
 	if anyTagged(z.byShortName(n.name), n.tag) {
 		labels = append(slices.Clone(prefix), "service")
 	}
-	p := z.catalog(b, labels)
-	p.once = true // a cached response would follow only one of the readings
-	return p
+	return z.catalog(b, labels).onceIf(true) // a cached response would follow only one of the readings
 }

@@ -53,10 +53,11 @@ type Server struct {
 	readers   atomic.Int64   // goroutines that read a UDP socket or accept connections
 	later     sync.WaitGroup // questions answered on their own goroutine
 
-	reload    sync.Mutex             // held while settings are replaced
-	config    atomic.Pointer[Config] // as of the last reload
-	filesRead string                 // fingerprint of the files that were read last
-	hostsErr  atomic.Pointer[error]  // of the last reading of the hosts files
+	reload    sync.Mutex                   // held while settings are replaced
+	config    atomic.Pointer[Config]       // as of the last reload
+	filesRead string                       // fingerprint of the files that were read last
+	access    atomic.Pointer[AccessConfig] // with the default of Allow
+	hostsErr  atomic.Pointer[error]        // of the last reading of the hosts files
 	links     hostLinks
 	looped    atomic.Pointer[loopedQuery] // the last one
 
@@ -234,13 +235,13 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 	if s.networks != nil && !q.Loopback {
 		q.Networks = s.networks(q.Src.Addr())
 	}
-	if q.Networks == "" && set.bridges == nil {
+	if q.Networks == "" && set.Bridges == nil {
 		q.Networks = s.sharedLink(q.Src.Addr())
 	}
 	q.Limit = maxReply(q)
 	switch {
-	case !s.admits(set, q.Src.Addr()):
-		return s.limited(q, refuse(q, set, out, c), out, now, c), nil
+	case !s.admits(q.Src.Addr()):
+		return s.limited(q, s.refuse(q, out, c), out, now, c), nil
 	case what == wire.Valid:
 		rcode = unsupported(q)
 	}
@@ -264,7 +265,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 // local answers from a kept answer, from the forwarder's cache, or from the catalog. With later, other hosts have to
 // be asked.
 func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, c *counters) (reply []byte, from string, later *plan) {
-	if a := s.answers.find(q); a != nil && a.fresh(set, now) {
+	if a := s.answers.find(q); a != nil && a.fresh(&set.responseSettings, now) {
 		c.zoneHits.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
@@ -295,9 +296,7 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 		later := p // only a plan for later needs memory of its own
 		return nil, "", &later
 	}
-	if !p.once {
-		s.answers.keep(q, p.answer, now)
-	}
+	s.answers.keep(q, p.answer, now)
 	c.zoneMisses.Add(1)
 	return s.send(q, p.answer, out, now, c), "zone", nil
 }
@@ -357,7 +356,7 @@ func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out [
 	}
 	a := s.zones.elsewhere(ctx, q, *p)
 	s.markLookup(q, a)
-	if a == p.answer && !p.once { // a settled plan; last_known needs the table
+	if a == p.answer { // a settled plan; last_known needs the table
 		s.answers.keep(q, a, time.Now())
 	}
 	reply := s.send(q, a, out, time.Now(), c)

@@ -227,9 +227,8 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 		a.empty = exists
 		return plan{answer: a}
 	}
-	p := b.instances(list, entries, policy, ttl)
-	p.once = p.once || list[0].class.Health == choice.Held // the hold ends without a change in the catalog
-	return p
+	held := list[0].class.Health == choice.Held // the hold ends without a change in the catalog
+	return b.instances(list, entries, policy, ttl).onceIf(held)
 }
 
 // instances answers with list, which is not empty.
@@ -243,7 +242,7 @@ func (b *build) instances(list []instance, entries []*berth.HealthEntry, policy 
 		return b.addressAnswer(list, policy, ttl)
 	case dns.TypeSRV:
 		a := b.srvAnswer(list, entries, ttl)
-		return plan{answer: a, once: b.once}
+		return plan{answer: a}.onceIf(b.once)
 	}
 	return plan{answer: b.nodata()}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
 )
@@ -61,9 +60,9 @@ func (x zoneIndex[Z]) find(name []byte) (*Z, int) {
 // settings are a Config and the files it names, in the form that answers need. They are replaced as a whole; answers made
 // under old settings are stale.
 type settings struct {
+	responseSettings
 	zone     ZoneConfig
 	fwd      forward.Config
-	access   AccessConfig
 	dc       string // lower case
 	node     string
 	domain   *domain  // the first one of the configuration
@@ -81,10 +80,6 @@ type settings struct {
 
 	dnsmasqRoutes dnsmasqRoutes
 	manyRoutes    bool // some domain or link has upstreams of its own
-
-	publicNets []netip.Prefix // the part of the default access list that depends on the interfaces
-	bridges    *berth.Bridges // see Server.current
-	loaded     *settings      // as made by newSettings; the same in the copies that follow the two fields above
 }
 
 type ttlRule struct {
@@ -104,13 +99,9 @@ func newSettings(c *Config, static *staticData) *settings {
 		zone: c.Zone, fwd: c.Forward, dc: strings.ToLower(c.Datacenter), node: c.NodeName,
 		exclude: map[string]bool{}, exact: map[string]uint32{},
 		nodeTTL: wire.TTL(c.Zone.NodeTTL), negTTL: wire.TTL(c.Zone.NegTTL),
-		self: c.AdvertiseAddr.Unmap(), static: static, access: c.Access,
+		self: c.AdvertiseAddr.Unmap(), static: static,
 	}
-	s.loaded = s
-	if s.access.Allow == nil {
-		s.access.Allow = c.defaultAllow()
-		s.publicNets = c.changingNets(s.access.Allow)
-	}
+	s.Truncate, s.LastKnown, s.Loaded = c.Zone.Truncate, c.Zone.EmptyService == EmptyLastKnown, &s.responseSettings
 	s.suffixes = append(s.suffixes, newDomain(c.Zone.Domain))
 	if c.Zone.AltDomain != "" {
 		s.suffixes = append(s.suffixes, newDomain(c.Zone.AltDomain))

@@ -29,7 +29,7 @@ func (in *inquiry) byType(q *wire.Query) plan {
 	if p.route != nil {
 		r := in.response(p.route, q)
 		if r != nil && (r.Rcode == dns.RcodeNameError || slices.ContainsFunc(r.Answer, isCNAME)) {
-			return plan{answer: in.besideAddress(q, r), once: true}
+			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
 		}
 	}
 	return p
@@ -115,12 +115,12 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 		}
 		in.targets++
 		if in.keepsAddress(q, target) {
-			return plan{answer: in.besideAddress(q, r), once: true}
+			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
 		}
 		switch local := in.byType(target); {
 		case local.cname == "" && (local.answer == nil || local.missing()):
 		case in.within(hostScope{proposals: true}, q).host: // no proxy has served this name, so it keeps its address
-			return plan{answer: in.besideAddress(q, r), once: true}
+			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
 		case local.cname != "":
 			return in.build(q).alias(dotted(target.Name()), rr.TTL)
 		case local.answer.rcode != dns.RcodeSuccess:
@@ -131,7 +131,7 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 			if a.take(local.answer, target.Name()); local.hasRecords() {
 				a.soa = nil
 			}
-			return plan{answer: a, once: true}
+			return plan{answer: a}.onceIf(true)
 		}
 	}
 	return p

@@ -17,6 +17,8 @@ const (
 	maxShuffled = 1<<16 - 1
 	// weightedPlaces is how many records at the start of a response are drawn by weight.
 	weightedPlaces = 16
+	// copyFrom is the number of records from which order copies identity.
+	copyFrom = 64
 )
 
 // spread yields up to limit indexes of a list of n. Of a longer list they are evenly spaced from a
@@ -52,7 +54,7 @@ func order(q *wire.Query, n int) []uint16 {
 		q.Perm = make([]uint16, n+n/4)
 	}
 	perm := q.Perm[:n]
-	if n < poolFrom {
+	if n < copyFrom {
 		return countUp(perm)
 	}
 	copy(perm, identity())

@@ -66,10 +66,10 @@ func (t *table) find(q *wire.Query) *answer {
 
 // keep stores an answer for the next question of the same name and type, unless it is only true for now.
 func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
-	if a.rcode == dns.RcodeServerFailure || a.tc || q.Type == dns.TypeANY || q.OwnProject {
+	if a.once || a.rcode == dns.RcodeServerFailure || a.tc || q.Type == dns.TypeANY || q.OwnProject {
 		return
 	}
-	if a.empty && a.set.zone.EmptyService == EmptyLastKnown {
+	if a.empty && a.set.LastKnown {
 		a.useLastKnown(t.find(q))
 	}
 	a.born = hostclock.Steady(now)

@@ -39,7 +39,6 @@ type zones struct {
 // plan is how a question will be answered. One of answer, remote, pending, cname and route is set.
 type plan struct {
 	answer  *answer
-	once    bool                // answer is for this question only
 	remote  *catalogName        // takes a question to another datacenter: see remote.go
 	pending *failoverdc.Refresh // of a failover datacenter, after which the plan is made again: see fallback.go
 	cname   string              // host name to follow: see chase.go
@@ -67,6 +66,14 @@ func (p *plan) hasRecords() bool {
 	return p.cname != ""
 }
 
+// onceIf keeps the plan's response from being stored, if it has one and the condition holds.
+func (p plan) onceIf(condition bool) plan {
+	if condition && p.answer != nil {
+		p.answer.once = true
+	}
+	return p
+}
+
 // route tells where the forwarder sends q; false: q is not forwarded.
 func (z *zones) route(q *wire.Query) (forward.Route, bool) {
 	p := z.planWithin(hostScope{none: z.hosts.addedAt(q.Name()) > 0}, z.set.Load(), q)
@@ -83,7 +90,7 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 	}
 	in := &inquiry{zones: z, set: set, replies: map[string][]byte{}}
 	if z.forwarder.CameBack(q) {
-		return plan{answer: in.build(q).nxdomain(), once: true}
+		return plan{answer: in.build(q).nxdomain()}.onceIf(true)
 	}
 	return in.plan(q)
 }
@@ -94,7 +101,7 @@ func (z *zones) planWithin(scope hostScope, set *settings, q *wire.Query) plan {
 	seen := z.versions.all.Load()
 	p := set.static.dnsmasq.restrict(set, q, z.firstPlan(scope, set, q))
 	if p.route != nil && q.Src.Addr() == hostdns.LinkAddr { // systemd-resolved has routed the name here, and would do so again
-		p = plan{answer: (&build{set: set, zone: set.domain, at: -1}).nxdomain(), once: true}
+		p = plan{answer: (&build{set: set, zone: set.domain, at: -1}).nxdomain()}.onceIf(true)
 	}
 	if p.answer != nil && p.answer.version == nil { // a container may get the name
 		p.answer.version, p.answer.seen = &z.versions.all, seen
@@ -120,7 +127,7 @@ func (z *zones) planWithin(scope hostScope, set *settings, q *wire.Query) plan {
 // than our domain, catalog names, hosts of containers, special names, short names, reverse names of private networks, upstreams.
 func (z *zones) firstPlan(scope hostScope, set *settings, q *wire.Query) plan {
 	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1, dc: set.dc, zones: z, scope: scope}
-	b.asker = berth.Asker{Node: set.node, Networks: q.Networks, OnHost: q.OnHost, Bridges: set.bridges}
+	b.asker = berth.Asker{Node: set.node, Networks: q.Networks, OnHost: q.OnHost, Bridges: set.Bridges}
 	rule, ruleAt := set.rules.find(q.Name())
 	if rule != nil && rule.index < 0 {
 		b.apex = ruleAt
@@ -129,7 +136,7 @@ func (z *zones) firstPlan(scope hostScope, set *settings, q *wire.Query) plan {
 		return p
 	}
 	if z.forwarder.CameBack(q) {
-		return plan{answer: b.nxdomain(), once: true}
+		return plan{answer: b.nxdomain()}.onceIf(true)
 	}
 	own, ok := z.reverseOfCatalog(b, q)
 	switch {
@@ -154,7 +161,7 @@ func (z *zones) byName(b *build, q *wire.Query, rule *rule, ruleAt int) plan {
 		}
 		labels, _ := set.catalogLabels(q, at)
 		if prefix, short := searchPrefix(labels); short && z.leftToSite(serviceName(prefix).name, true) {
-			return plan{answer: b.nxdomain(), once: true}
+			return plan{answer: b.nxdomain()}.onceIf(true)
 		}
 		return z.inDomain(b, labels)
 	}
