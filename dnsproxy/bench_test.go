@@ -143,8 +143,8 @@ func BenchmarkHit(b *testing.B) {
 func BenchmarkRebuild(b *testing.B) {
 	h := newHandler(b, many(200), "big.service.consul.", dns.TypeA, true)
 	for b.Loop() {
-		h.s.zones.versions.all.Add(1)
-		h.s.zones.versions.of("big").Add(1)
+		h.s.zones.versions.All.Add(1)
+		h.s.zones.versions.Of("big").Add(1)
 		h.once()
 	}
 }

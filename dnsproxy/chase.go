@@ -6,6 +6,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/host/hostdns"
 
@@ -19,7 +20,7 @@ const maxChain = 8
 const maxGlue = 32
 
 // elsewhere answers what the local replica cannot: names of other datacenters, prepared queries, and aliases. It blocks.
-func (z *zones) elsewhere(ctx context.Context, q *wire.Query, p plan) *answer {
+func (z *zones) elsewhere(ctx context.Context, q *wire.Query, p plan) *response.Response {
 	if p.remote != nil {
 		p = z.askRemote(ctx, q, p.build, p.remote)
 	}
@@ -31,7 +32,7 @@ func (z *zones) elsewhere(ctx context.Context, q *wire.Query, p plan) *answer {
 
 // follow answers with a CNAME to a host name and the records of that name: local data, or those of upstreams. If these
 // fail, the CNAME alone is the answer.
-func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
+func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *response.Response {
 	a := p.build.answer()
 	seen := map[string]bool{string(q.Name()): true}
 	var owner []byte // nil: the question's name
@@ -40,13 +41,13 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 		if !ok {
 			return p.build.servfail(wire.NoEDE)
 		}
-		a.recs = append(a.recs, record{owner: owner, body: nameBody(dns.TypeCNAME, next.ttl, target)})
-		a.lead = len(a.recs)
+		a.Records = append(a.Records, response.Record{Owner: owner, Body: response.NameBody(dns.TypeCNAME, next.ttl, target)})
+		a.Lead = len(a.Records)
 		sub := q.About(target, q.Type)
 		if sub.Src.Addr() == hostdns.LinkAddr { // only the alias is routed here, so its target may be forwarded
 			sub.Src = netip.AddrPortFrom(hostdns.OwnAddr, sub.Src.Port())
 		}
-		if q.Type == dns.TypeCNAME || q.Type == dns.TypeANY || seen[string(sub.Name())] || a.lead == maxChain {
+		if q.Type == dns.TypeCNAME || q.Type == dns.TypeANY || seen[string(sub.Name())] || a.Lead == maxChain {
 			return a
 		}
 		seen[string(sub.Name())] = true
@@ -56,7 +57,7 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 		}
 		switch {
 		case next.answer != nil:
-			a.take(next.answer, target)
+			a.Take(next.answer, target)
 			return a
 		case next.route != nil:
 			z.fetch(ctx, *next.route, sub, a)
@@ -65,33 +66,17 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *answer {
 	}
 }
 
-// take adds the records of another local answer, which are about name.
-func (a *answer) take(other *answer, name []byte) {
-	a.limit, a.udpLimit, a.heaviest, a.sorted = other.limit, other.udpLimit, other.heaviest, other.sorted
-	a.lead += other.lead
-	for i := range spread(other.count(), maxRecords) {
-		r := *other.record(i)
-		if r.owner == nil {
-			r.owner = name
-		}
-		a.recs = append(a.recs, r)
-	}
-	if other.rcode == dns.RcodeServerFailure {
-		a.ede = other.ede
-	}
-}
-
 // fetch adds the records that upstreams have for sub.
-func (z *zones) fetch(ctx context.Context, route forward.Route, sub *wire.Query, a *answer) {
+func (z *zones) fetch(ctx context.Context, route forward.Route, sub *wire.Query, a *response.Response) {
 	records, err := z.forwarder.Records(ctx, route, sub)
 	if err != nil {
-		a.ede = dns.ExtendedErrorCodeNoReachableAuthority
+		a.EDE = dns.ExtendedErrorCodeNoReachableAuthority
 	}
 	for _, r := range records {
-		a.recs = append(a.recs, record{owner: r.Owner, body: r.Body})
+		a.Records = append(a.Records, response.Record{Owner: r.Owner, Body: r.Body})
 	}
-	for a.lead < len(a.recs) && wire.Get16(a.recs[a.lead].body, 0) == dns.TypeCNAME {
-		a.lead++
+	for a.Lead < len(a.Records) && wire.Get16(a.Records[a.Lead].Body, 0) == dns.TypeCNAME {
+		a.Lead++
 	}
 }
 
@@ -101,19 +86,19 @@ func (z *zones) known(set *settings, client berth.Asker, host []byte, ttl uint32
 	for _, typ := range []uint16{dns.TypeA, dns.TypeAAAA} {
 		add := func(body []byte) {
 			if ip, ok := netip.AddrFromSlice(body[10:]); ok && wire.Get16(body, 0) == typ {
-				extra = append(extra, addressBody(ip, min(ttl, wire.Get32(body, 4))))
+				extra = append(extra, response.AddressBody(ip, min(ttl, wire.Get32(body, 4))))
 			}
 		}
 		q := wire.NewQuery(host, typ)
 		q.Networks, q.OnHost = client.Networks, client.OnHost
 		if local := z.plan(set, q).answer; local != nil {
-			for i := range spread(local.count(), maxGlue) {
-				add(local.record(i).body)
+			for i := range response.Spread(local.Count(), maxGlue) {
+				add(local.Record(i).Body)
 			}
 			continue
 		}
 		cached := z.forwarder.CachedRecords(q)
-		for i := range spread(len(cached), maxGlue) {
+		for i := range response.Spread(len(cached), maxGlue) {
 			add(cached[i].Body)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/internal/failoverdc"
+	"berth/dnsproxy/internal/response"
 	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 )
@@ -119,7 +120,7 @@ func TestChoice_CachedAndPooledResponsesAgreeWithIt(t *testing.T) {
 					s.failOver([]map[string][]string{nil, {"web": {"dc2"}}}[r.IntN(2)])
 				case 2:
 					change("dc2")
-					time.Sleep(failoverdc.BusyPause + briefAge) // simulated
+					time.Sleep(failoverdc.BusyPause + response.BriefAge) // simulated
 					synctest.Wait()
 				case 3: // the responses come from the cache
 				default:

@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/socket"
 	"berth/internal/config"
 	"berth/internal/domains"
@@ -131,8 +132,8 @@ const (
 // When a cut UDP answer carries the TC bit.
 const (
 	TruncateAuto   = "auto"
-	TruncateAlways = truncateAlways
-	TruncateNever  = truncateNever
+	TruncateAlways = response.TruncateAlways
+	TruncateNever  = response.TruncateNever
 )
 
 // Whether the catalog's reverse name of an address comes before the site's.

@@ -64,7 +64,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		if !ok {
 			continue
 		}
-		if i > 0 && p.missing() && !p.answer.empty {
+		if i > 0 && p.missing() && !p.answer.Empty {
 			break // no instance has the tag: the name may exist elsewhere
 		}
 		return p, true

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
 
@@ -101,16 +102,16 @@ func (d *dnsmasqZone) lookup(b *build, q *wire.Query) (plan, bool) {
 		}
 	}
 	list := d.ofType(name, q.Type)
-	for i := range spread(len(list), maxRecords) {
-		a.recs = append(a.recs, d.pack(list[i]))
+	for i := range response.Spread(len(list), response.MaxRecords) {
+		a.Records = append(a.Records, d.pack(list[i]))
 	}
-	if len(a.recs) == 0 {
+	if len(a.Records) == 0 {
 		if r, ok := d.synthesize(name, q.Name()); ok && (r.Type == q.Type || q.Type == dns.TypeANY) {
-			a.recs = append(a.recs, d.pack(r))
+			a.Records = append(a.Records, d.pack(r))
 		}
 	}
-	a.partial = true
-	return plan{answer: a}, len(a.recs) > 0
+	a.Partial = true
+	return plan{answer: a}, len(a.Records) > 0
 }
 
 func (d *dnsmasqZone) synthesize(name string, packed []byte) (dnsmasq.Record, bool) {
@@ -121,17 +122,17 @@ func (d *dnsmasqZone) synthesize(name string, packed []byte) (dnsmasq.Record, bo
 }
 
 // pack adds the local addresses of the target of an MX or SRV record, for ADDITIONAL.
-func (d *dnsmasqZone) pack(r dnsmasq.Record) record {
-	body := func(r dnsmasq.Record) []byte { return append(rrBody(r.Type, r.TTL, len(r.Data)), r.Data...) }
-	out := record{body: body(r)}
+func (d *dnsmasqZone) pack(r dnsmasq.Record) response.Record {
+	body := func(r dnsmasq.Record) []byte { return append(response.Body(r.Type, r.TTL, len(r.Data)), r.Data...) }
+	out := response.Record{Body: body(r)}
 	if r.Target == "" {
 		return out
 	}
-	out.target = len(out.body) - len(r.Target) - 2 // the first label's length, and the root
+	out.Target = len(out.Body) - len(r.Target) - 2 // the first label's length, and the root
 	for _, family := range []uint16{dns.TypeA, dns.TypeAAAA} {
 		glue := d.ofType(r.Target, family)
-		for i := range spread(len(glue), maxGlue) {
-			out.extra = append(out.extra, body(glue[i]))
+		for i := range response.Spread(len(glue), maxGlue) {
+			out.Extra = append(out.Extra, body(glue[i]))
 		}
 	}
 	return out
@@ -173,8 +174,8 @@ func (z *zones) byDomain(b *build, q *wire.Query, m dnsmasq.Match) (plan, bool) 
 	switch m.Action {
 	case dnsmasq.Answer:
 		a := b.answer()
-		a.addAddresses(m.Addrs, b.set.static.dnsmasq.conf.LocalTTL)
-		a.partial = true
+		a.AddAddresses(m.Addrs, b.set.static.dnsmasq.conf.LocalTTL)
+		a.Partial = true
 		return plan{answer: a}, true
 	case dnsmasq.Forward:
 		return b.forward(q, len(b.set.fwd.Domains)+m.Group), true
@@ -190,7 +191,7 @@ func (z *zones) byDomain(b *build, q *wire.Query, m dnsmasq.Match) (plan, bool) 
 }
 
 // missing reports whether the plan is NXDOMAIN.
-func (p *plan) missing() bool { return p.answer != nil && p.answer.rcode == dns.RcodeNameError }
+func (p *plan) missing() bool { return p.answer != nil && p.answer.Rcode == dns.RcodeNameError }
 
 // restrict applies domain-needed and the filters to a query that would be forwarded. Those of
 // berth's own upstreams are left alone.
@@ -204,12 +205,12 @@ func (d *dnsmasqZone) restrict(set *settings, q *wire.Query, p plan) plan {
 		return plan{answer: b.nxdomain()}
 	case slices.Contains(d.conf.FilterTypes, q.Type) && q.Type != dns.TypeANY:
 		a := b.answer()
-		a.aa = false
+		a.Authoritative = false
 		return plan{answer: a}
 	case set.dnsmasqRoutes.noUpstreams && p.fallback == nil &&
 		(p.route.Rule == forward.Default || p.route.Rule >= set.site.first):
 		a := b.servfail(dns.ExtendedErrorCodeNotReady)
-		a.rcode = dns.RcodeRefused
+		a.Rcode = dns.RcodeRefused
 		return plan{answer: a}
 	case !d.conf.Filter.Empty():
 		p.route.Filter = &d.conf.Filter

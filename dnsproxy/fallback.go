@@ -18,7 +18,7 @@ import (
 func (s *Server) SetHosts(failed, suspect []string) {
 	s.zones.failed.Store(choice.NewHosts(failed))
 	s.zones.suspect.Store(choice.NewHosts(suspect))
-	s.zones.versions.changed([]berth.Change{{All: true}})
+	s.zones.versions.Changed([]berth.Change{{All: true}})
 }
 
 // SetFailedHosts is SetHosts without suspect ones.

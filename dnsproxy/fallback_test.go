@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/failoverdc"
+	"berth/dnsproxy/internal/response"
 	"berth/internal/testkit/testutil"
 )
 
@@ -210,13 +211,13 @@ func TestFailover_OrderOfChoice(t *testing.T) {
 		s.want("10.2.0.2", ordinaryNames...)
 		for _, step := range [][2]string{{"dc2", "10.3.0.1"}, {"dc3", "10.1.0.1"}} {
 			s.run(step[0], isDown)
-			time.Sleep(failoverdc.BusyPause + briefAge)
+			time.Sleep(failoverdc.BusyPause + response.BriefAge)
 			s.want(step[1], ordinaryNames...)
 		}
 		s.run("dc1")
 		s.want("", ordinaryNames...)
 		s.run("dc2", isUp)
-		time.Sleep(failoverdc.BusyPause + briefAge)
+		time.Sleep(failoverdc.BusyPause + response.BriefAge)
 		s.want("10.2.0.1", ordinaryNames...)
 
 		s.failOver(nil)
@@ -259,7 +260,7 @@ func TestFailover_SilentDatacenterDelaysOneQuery(t *testing.T) {
 		time.Sleep(time.Hour)
 		s.want("10.2.0.1", webName)
 		s.run("dc3", isUp)
-		time.Sleep(failoverdc.BusyPause + briefAge)
+		time.Sleep(failoverdc.BusyPause + response.BriefAge)
 		s.want("10.3.0.1", webName)
 	})
 }
@@ -273,7 +274,7 @@ func TestFailover_ComesBeforeLastKnown(t *testing.T) {
 		s.run("dc1", isDown)
 		s.want("10.1.0.1", webName)
 		s.run("dc2", isUp)
-		time.Sleep(failoverdc.BusyPause + briefAge)
+		time.Sleep(failoverdc.BusyPause + response.BriefAge)
 		s.want("10.2.0.1", webName)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
 
@@ -76,7 +77,7 @@ func TestHold_EndsWithoutAChange(t *testing.T) {
 	c.node("n1", "10.0.0.1")
 	c.add("n1", "web", "", 80, failing("http", berth.OutputTimedOut, 0))
 	s := start(t, c, holding(300*time.Millisecond))
-	testutil.Eventually(t, maxAge/2, 20*time.Millisecond, func() error {
+	testutil.Eventually(t, response.MaxAge/2, 20*time.Millisecond, func() error {
 		if ask(t, s, "web.service.consul", "A").Rcode != dns.RcodeNameError {
 			return errors.New("the instance is still held")
 		}

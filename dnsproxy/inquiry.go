@@ -24,18 +24,18 @@ type inquiry struct {
 
 	lacking *plan       // with pending, or with the route for next
 	next    *wire.Query // for the upstreams
-	brief   bool        // see source.brief
+	brief   bool        // see response.Basis.Brief
 	targets int         // of CNAMEs, looked up so far
 }
 
 // plan returns the response to q, or else what zones.settle has to wait for.
 func (in *inquiry) plan(q *wire.Query) plan {
 	in.client, in.lacking, in.targets = q, nil, 0
-	version := &in.zones.versions.all
+	version := &in.zones.versions.All
 	seen := version.Load()
 	p := in.withLocalTargets(q, in.byType(q))
 	if p.emptied && in.deniedElsewhere(q) {
-		p.answer.rcode = dns.RcodeNameError
+		p.answer.Rcode = dns.RcodeNameError
 	}
 	switch {
 	case in.lacking != nil:
@@ -43,7 +43,7 @@ func (in *inquiry) plan(q *wire.Query) plan {
 	case p.route != nil:
 		p.reply = in.replies[string(q.Key())]
 	case p.answer != nil:
-		p.answer.version, p.answer.seen, p.answer.brief = version, seen, in.brief
+		p.answer.Version, p.answer.Seen, p.answer.Brief = version, seen, in.brief
 	}
 	return p
 }
@@ -54,9 +54,9 @@ func (in *inquiry) within(scope hostScope, q *wire.Query) plan {
 	if p.pending != nil && in.lacking == nil {
 		in.lacking = &plan{pending: p.pending, build: p.build}
 	}
-	in.brief = in.brief || p.answer != nil && p.answer.brief
+	in.brief = in.brief || p.answer != nil && p.answer.Brief
 	if p.host && p.missing() { // the upstreams may have other records of the name
-		p.answer.rcode, p.emptied = dns.RcodeSuccess, true
+		p.answer.Rcode, p.emptied = dns.RcodeSuccess, true
 	}
 	return p
 }

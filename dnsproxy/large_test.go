@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/testkit/testutil"
 
@@ -31,7 +32,7 @@ func withHostsFile(t testing.TB, text string) func(*Config) {
 
 // A name with more addresses than a message holds is answered from a sample of all of them.
 func TestStatic_MoreAddressesThanAMessageHolds(t *testing.T) {
-	const n = 3 * maxRecords
+	const n = 3 * response.MaxRecords
 	for source, config := range map[string]func(*Config){
 		"hosts file": withHostsFile(t, numbered(n, "%[1]s big.lan")+"10.0.0.1 BIG.lan\nfd00::1 big.lan"),
 		"address":    withDnsmasq(t, numbered(n, "address=/big.lan/%[1]s")+"address=/big.lan/fd00::1"),
@@ -41,7 +42,7 @@ func TestStatic_MoreAddressesThanAMessageHolds(t *testing.T) {
 		s := start(t, sample(), config)
 		name, _ := wire.PackName("big.lan")
 		a := s.zones.plan(s.zones.set.Load(), wire.NewQuery(name, dns.TypeA)).answer
-		testutil.Equal(t, a.count(), maxRecords)
+		testutil.Equal(t, a.Count(), response.MaxRecords)
 		seen, highest := map[string]bool{}, netip.Addr{}
 		for _, rr := range ask(t, s, "big.lan", "A", "tcp").Answer {
 			ip := netip.MustParseAddr(rr.(*dns.A).A.String())

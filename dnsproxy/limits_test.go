@@ -1,17 +1,14 @@
 package dnsproxy
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"berth/dnsproxy/forward"
-	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/testkit/testutil"
 
@@ -62,18 +59,4 @@ func TestLimits_Upstreams(t *testing.T) {
 	testutil.NoError(t, validate(forward.Config{Upstreams: servers[1:]}))
 	wantError(t, validate(forward.Config{Upstreams: servers}), "limit of 256")
 	wantError(t, validate(forward.Config{Domains: []forward.DomainConfig{{Domain: "a", Servers: servers}}}), "limit of 256")
-}
-
-// Clients can invent any number of names for one large answer.
-func TestLimits_BytesOfKeptAnswers(t *testing.T) {
-	var kept table
-	megabyte := []record{{body: make([]byte, 1<<20)}}
-	for i := range 2000 {
-		name, _ := wire.PackName(fmt.Sprint("n", i%1000, ".wild"))
-		kept.keep(wire.NewQuery(name, dns.TypeTXT), &answer{recs: megabyte}, time.Now())
-	}
-	if n := kept.len(); n < tableBytes>>21 || n > tableBytes>>20+tableShards {
-		t.Errorf("%d answers of 1 MiB are kept", n)
-	}
-	testutil.Equal(t, kept.bytes.Load(), int64(kept.len())*estimateSize(&answer{recs: megabyte}))
 }

@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"time"
 
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/lookups"
 
@@ -13,7 +14,7 @@ import (
 func (s *Server) Lookups() *lookups.Table { return &s.lookups }
 
 // markLookup works out what a new response means for the table, so that a cached one need not. a may be nil.
-func (s *Server) markLookup(q *wire.Query, a *answer) {
+func (s *Server) markLookup(q *wire.Query, a *response.Response) {
 	if a == nil || !s.lookups.On() {
 		return
 	}
@@ -27,16 +28,16 @@ func (s *Server) markLookup(q *wire.Query, a *answer) {
 	}
 	result := lookups.NoData
 	switch {
-	case a.rcode == dns.RcodeServerFailure:
+	case a.Rcode == dns.RcodeServerFailure:
 		result = lookups.Failed
-	case a.count() > 0:
+	case a.Count() > 0:
 		result = lookups.Answered
 	case !subject.Exists:
 		result = lookups.NotFound
-	case a.empty || a.rcode == dns.RcodeNameError:
+	case a.Empty || a.Rcode == dns.RcodeNameError:
 		result = lookups.Down
 	}
-	a.lookup = subject.Mark(result)
+	a.Lookup = subject.Mark(result)
 }
 
 // records leaves out berth's own queries.
@@ -45,15 +46,15 @@ func (s *Server) records(q *wire.Query, c *counters) bool {
 }
 
 // noteLookup counts a response of berth's own.
-func (s *Server) noteLookup(q *wire.Query, a *answer, now time.Time, c *counters) {
+func (s *Server) noteLookup(q *wire.Query, a *response.Response, now time.Time, c *counters) {
 	switch {
 	case !s.records(q, c):
-	case a.lookup.Result != 0:
-		s.lookups.Note(q.Src.Addr().Unmap(), q.Name(), a.lookup, now, func() lookups.Subject {
+	case a.Lookup.Result != 0:
+		s.lookups.Note(q.Src.Addr().Unmap(), q.Name(), a.Lookup, now, func() lookups.Subject {
 			subject, _ := s.subject(q, a)
 			return subject
 		})
-	case a.count() > 0:
+	case a.Count() > 0:
 		s.lookups.Resolved(q.Src.Addr().Unmap(), q.Name(), now)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/lookups"
 
@@ -17,10 +18,10 @@ import (
 
 // subject returns the services that the response a is about; false: the name is of another kind. A name that may be a
 // foreign one with a search domain, such as api.github.com.short.consul, has no services.
-func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) {
+func (s *Server) subject(q *wire.Query, a *response.Response) (_ lookups.Subject, ok bool) {
 	set := s.zones.set.Load()
 	zone, at := zoneOf(set.suffixes, q.Name())
-	found := a.rcode == dns.RcodeSuccess || a.empty
+	found := a.Rcode == dns.RcodeSuccess || a.Empty
 	switch {
 	case q.OwnProject || q.Type == dns.TypeSOA || q.Type == dns.TypeNS || q.Type == dns.TypeDS:
 		return lookups.Subject{}, false // resolvers ask for these types to find zone cuts
@@ -29,7 +30,7 @@ func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) 
 	}
 	if target := aliasTarget(a); zone == nil && target != nil { // a static CNAME, such as www.lan
 		if zone, at := zoneOf(set.suffixes, target); zone != nil {
-			subject, ok := s.subjectInDomain(set, wire.SplitName(target[:at]), a.count() > 1)
+			subject, ok := s.subjectInDomain(set, wire.SplitName(target[:at]), a.Count() > 1)
 			if ok && subject.Exists {
 				return subject, true
 			}
@@ -44,7 +45,7 @@ func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) 
 	switch {
 	case zone != nil:
 		labels, secondTry := set.catalogLabels(q, at)
-		if secondTry && a.count() == 0 { // the full name has had the same response, or is asked next
+		if secondTry && a.Count() == 0 { // the full name has had the same response, or is asked next
 			return lookups.Subject{}, false
 		}
 		return s.subjectInDomain(set, labels, found)
@@ -56,10 +57,10 @@ func (s *Server) subject(q *wire.Query, a *answer) (_ lookups.Subject, ok bool) 
 
 // plainService is a shortcut for subject that spares the most common names a second parse and catalog read. It returns
 // web if a has records of web.service or web.short from that very service, and otherwise nil.
-func (s *Server) plainService(q *wire.Query, a *answer) []byte {
+func (s *Server) plainService(q *wire.Query, a *response.Response) []byte {
 	name := q.Name()
 	zone, at := zoneOf(s.zones.set.Load().suffixes, name)
-	if !a.own || a.count() == 0 || zone == nil || at == 0 {
+	if !a.Own || a.Count() == 0 || zone == nil || at == 0 {
 		return nil
 	}
 	label, rest := name[1:1+name[0]], name[1+name[0]:at]
@@ -87,11 +88,11 @@ func isDottedSearch(prefix []byte) bool {
 }
 
 // aliasTarget returns the wire name to which a response's first record leads, if that is a CNAME.
-func aliasTarget(a *answer) []byte {
-	if len(a.recs) == 0 || wire.Get16(a.recs[0].body, 0) != dns.TypeCNAME {
+func aliasTarget(a *response.Response) []byte {
+	if len(a.Records) == 0 || wire.Get16(a.Records[0].Body, 0) != dns.TypeCNAME {
 		return nil
 	}
-	return a.recs[0].body[10:]
+	return a.Records[0].Body[10:]
 }
 
 // subjectInDomain takes the labels left of the domain. proven says that the response shows the name to exist, which

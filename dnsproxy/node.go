@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 
 	"github.com/miekg/dns"
 )
@@ -17,41 +18,41 @@ func (b *build) node(n *berth.Node) plan {
 	v4, v6, host := addresses(n.Address, n.TaggedAddresses["lan_ipv4"], n.TaggedAddresses["lan_ipv6"])
 	ttl := b.set.nodeTTL
 	a := b.answer()
-	a.partial = true
+	a.Partial = true
 	if host != "" && (b.qtype == dns.TypeA || b.qtype == dns.TypeAAAA || b.qtype == dns.TypeANY || b.qtype == dns.TypeCNAME) {
 		return b.alias(host, ttl)
 	}
 	if v4.IsValid() && (b.qtype == dns.TypeA || b.qtype == dns.TypeANY) {
-		a.recs = append(a.recs, record{body: addressBody(v4, ttl)})
+		a.Records = append(a.Records, response.Record{Body: response.AddressBody(v4, ttl)})
 	}
 	if v6.IsValid() && (b.qtype == dns.TypeAAAA || b.qtype == dns.TypeANY) {
-		a.recs = append(a.recs, record{body: addressBody(v6, ttl)})
+		a.Records = append(a.Records, response.Record{Body: response.AddressBody(v6, ttl)})
 	}
 	if b.qtype == dns.TypeTXT || b.qtype == dns.TypeANY {
-		a.recs = append(a.recs, metaRecords(n.Meta, ttl)...)
+		a.Records = append(a.Records, metaRecords(n.Meta, ttl)...)
 	}
-	if len(a.recs) == 0 {
+	if len(a.Records) == 0 {
 		return plan{answer: b.nodata()}
 	}
-	a.lead = len(a.recs)
+	a.Lead = len(a.Records)
 	if b.set.zone.NodeMetaTXT && b.qtype != dns.TypeTXT && b.qtype != dns.TypeANY {
-		a.meta = metaRecords(n.Meta, ttl)
+		a.Meta = metaRecords(n.Meta, ttl)
 	}
 	return plan{answer: a}
 }
 
 // metaRecords is one TXT record per metadata key: key=value, quoted as in RFC 1464, or the value alone if the key begins
 // with rfc1035-.
-func metaRecords(meta map[string]string, ttl uint32) []record {
+func metaRecords(meta map[string]string, ttl uint32) []response.Record {
 	keys := slices.Sorted(maps.Keys(meta))
-	var out []record
+	var out []response.Record
 	for _, k := range keys {
 		text := meta[k]
 		if !strings.HasPrefix(strings.ToLower(k), "rfc1035-") {
 			text = rfc1464(k) + "=" + text
 		}
-		if body := txtBody(ttl, text); body != nil {
-			out = append(out, record{body: body})
+		if body := response.TXTBody(ttl, text); body != nil {
+			out = append(out, response.Record{Body: body})
 		}
 	}
 	return out
@@ -72,7 +73,7 @@ func rfc1464(key string) string {
 }
 
 // addr answers <hex>.addr: the digits are the address.
-func (b *build) addr(digits string) *answer {
+func (b *build) addr(digits string) *response.Response {
 	raw, err := hex.DecodeString(digits)
 	if err != nil || len(raw) != 4 && len(raw) != 16 {
 		return b.nxdomain()
@@ -89,9 +90,9 @@ func (b *build) addr(digits string) *answer {
 }
 
 // address answers with those of the addresses that have the question's type.
-func (b *build) address(ttl uint32, ips ...netip.Addr) *answer {
+func (b *build) address(ttl uint32, ips ...netip.Addr) *response.Response {
 	a := b.answer()
-	a.partial = true
+	a.Partial = true
 	wanted := make([]netip.Addr, 0, 4)
 	for _, ip := range ips {
 		if ip = ip.Unmap(); ip.IsValid() && b.qtype == dns.TypeANY || ip.Is4() == (b.qtype == dns.TypeA) && ip.Is6() == (b.qtype == dns.TypeAAAA) {
@@ -101,6 +102,6 @@ func (b *build) address(ttl uint32, ips ...netip.Addr) *answer {
 	if len(wanted) == 0 {
 		return b.nodata()
 	}
-	a.addAddresses(wanted, ttl)
+	a.AddAddresses(wanted, ttl)
 	return a
 }

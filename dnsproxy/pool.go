@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"berth/internal/choice"
-
 	"berth"
+	"berth/dnsproxy/internal/response"
+	"berth/internal/choice"
 
 	"github.com/miekg/dns"
 )
@@ -27,9 +27,9 @@ type pool struct {
 	ttl     uint32
 	used    map[class]bool // whether a class is in the answer
 	members map[recordKey]*member
-	placed  []*member      // in the order of recs
-	recs    []*record      // a record never changes: answers share it
-	weights counts[uint16] // of recs
+	placed  []*member          // in the order of recs
+	recs    []*response.Record // a record never changes: answers share it
+	weights counts[uint16]     // of recs
 }
 
 // class has what decides, with the classes of all other instances, whether an instance is used.
@@ -200,7 +200,7 @@ func (m *member) change(e *berth.HealthEntry, in instance, sign int) {
 }
 
 func (p *pool) addRecord(b *build, key recordKey, m *member) {
-	var r record
+	var r response.Record
 	if b.qtype == dns.TypeSRV {
 		first, _ := b.instance(m.entries[0])
 		var ok bool
@@ -208,11 +208,11 @@ func (p *pool) addRecord(b *build, key recordKey, m *member) {
 			return
 		}
 	} else {
-		r = record{body: addressBody(cmp.Or(key.v4, key.v6), p.ttl), weight: uint16(min(m.weight, 65535))}
+		r = response.Record{Body: response.AddressBody(cmp.Or(key.v4, key.v6), p.ttl), Weight: uint16(min(m.weight, 65535))}
 	}
 	m.at = len(p.recs)
 	p.recs, p.placed = append(p.recs, &r), append(p.placed, m)
-	p.weights.add(r.weight, 1)
+	p.weights.add(r.Weight, 1)
 }
 
 // dropRecord moves the last record into the gap: each response is shuffled anyway.
@@ -220,7 +220,7 @@ func (p *pool) dropRecord(m *member) {
 	if m.at < 0 {
 		return
 	}
-	p.weights.add(p.recs[m.at].weight, -1)
+	p.weights.add(p.recs[m.at].Weight, -1)
 	last := len(p.recs) - 1
 	p.recs[m.at], p.placed[m.at] = p.recs[last], p.placed[last]
 	p.placed[m.at].at = m.at
@@ -229,7 +229,7 @@ func (p *pool) dropRecord(m *member) {
 
 // answer is nil in the cases that are left to build.service: no healthy instance, and host names
 // that have to be looked up.
-func (p *pool) answer(b *build) *answer {
+func (p *pool) answer(b *build) *response.Response {
 	var addresses, hostNames bool
 	for c, used := range p.used {
 		if used && c.Health == choice.Held { // the pool lacks those that are held for a time
@@ -245,12 +245,12 @@ func (p *pool) answer(b *build) *answer {
 		return b.nodata()
 	}
 	a := b.answer()
-	a.pooled, a.udpLimit = p.recs, b.set.zone.UDPAnswerLimit
+	a.Pooled, a.UDPLimit = p.recs, b.set.zone.UDPAnswerLimit
 	if b.qtype != dns.TypeSRV {
-		a.partial, a.limit = true, b.addressLimit(p.policy())
+		a.Partial, a.Limit = true, b.addressLimit(p.policy())
 	}
 	if len(p.weights) > 1 {
-		a.heaviest = slices.Max(slices.Collect(maps.Keys(p.weights)))
+		a.Heaviest = slices.Max(slices.Collect(maps.Keys(p.weights)))
 	}
 	return a
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/testkit/testutil"
 
@@ -46,11 +47,11 @@ func randomEntry(r *rand.Rand, i int, weight int) *berth.HealthEntry {
 }
 
 // describe has all that a client can notice of an answer.
-func describe(a *answer) []string {
-	lines := []string{fmt.Sprint(a.rcode, a.partial, a.limit, a.heaviest, a.soa)}
-	for i := range a.count() {
-		r := a.record(i)
-		lines = append(lines, string(slices.Concat(r.body, slices.Concat(r.extra...), []byte{byte(r.weight >> 8), byte(r.weight)})))
+func describe(a *response.Response) []string {
+	lines := []string{fmt.Sprint(a.Rcode, a.Partial, a.Limit, a.Heaviest, a.SOA)}
+	for i := range a.Count() {
+		r := a.Record(i)
+		lines = append(lines, string(slices.Concat(r.Body, slices.Concat(r.Extra...), []byte{byte(r.Weight >> 8), byte(r.Weight)})))
 	}
 	slices.Sort(lines)
 	return lines
@@ -66,7 +67,7 @@ func TestPool_SameAnswersAsWithoutIt(t *testing.T) {
 		tag, weight := []string{"", "a"}[seed/4%2], seed/8
 		slots := make([]*berth.HealthEntry, 80)
 		var p pool
-		var last *answer
+		var last *response.Response
 		var lastLines []string
 		compared := 0
 		for range 200 {
@@ -178,7 +179,7 @@ func TestPools_Bounded(t *testing.T) {
 		ps.put(poolKey{qtype: qtype}, keptPool{&pool{entries: entries}, now}, now)
 	}
 	testutil.Equal(t, len(ps.m), 4)
-	later := now.Add(maxAge)
+	later := now.Add(response.MaxAge)
 	ps.put(poolKey{}, keptPool{&pool{entries: entries[:1]}, later}, later)
 	testutil.Equal(t, ps.size, 1)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 
 	"github.com/miekg/dns"
 )
@@ -40,7 +41,7 @@ type keptPool struct {
 }
 
 // answer is nil if build.service has to answer.
-func (ps *pools) answer(b *build, n *catalogName, entries []*berth.HealthEntry) *answer {
+func (ps *pools) answer(b *build, n *catalogName, entries []*berth.HealthEntry) *response.Response {
 	if len(entries) < poolFrom || b.qtype == dns.TypeSRV && b.set.zone.NodeMetaTXT {
 		return nil
 	}
@@ -61,7 +62,7 @@ func (ps *pools) take(key poolKey, now time.Time) keptPool {
 	defer ps.mu.Unlock()
 	p, ok := ps.m[key]
 	ps.drop(key)
-	if !ok || now.Sub(p.born) >= maxAge {
+	if !ok || now.Sub(p.born) >= response.MaxAge {
 		return keptPool{&pool{}, now}
 	}
 	return p
@@ -76,7 +77,7 @@ func (ps *pools) put(key poolKey, p keptPool, now time.Time) {
 	ps.drop(key)
 	if p.born.Equal(now) { // a new pool pays for the search
 		for other, old := range ps.m {
-			if now.Sub(old.born) >= maxAge {
+			if now.Sub(old.born) >= response.MaxAge {
 				ps.drop(other)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -15,7 +16,7 @@ const lanTimeout = 1500 * time.Millisecond
 
 // askLAN plans a name that public DNS must not see: a single label or a private reverse name.
 // local is the answer if no upstream knows it, or if strict forbids asking.
-func (b *build) askLAN(q *wire.Query, strict bool, local *answer) plan {
+func (b *build) askLAN(q *wire.Query, strict bool, local *response.Response) plan {
 	rule, ok := b.set.site.privateRule(q.Name())
 	if !ok || strict || q.Type == dns.TypeANY {
 		return plan{answer: local}
@@ -32,7 +33,7 @@ func (p plan) orElse(catalog plan) plan {
 	switch {
 	case p.route != nil:
 		p.fallback, p.route.Wait = catalog.answer, lanTimeout
-	case p.answer != nil && p.answer.count() == 0:
+	case p.answer != nil && p.answer.Count() == 0:
 		return catalog
 	}
 	return p
@@ -44,14 +45,14 @@ func (p plan) orElse(catalog plan) plan {
 func (s *Server) orFallback(q *wire.Query, p *plan, reply, out []byte) []byte {
 	rcode := reply[3] & 0xf
 	hasData := wire.Get16(reply, answerCount) > 0 || wire.Get16(reply, 2)&wire.FlagTC != 0
-	if p.fallback == nil || rcode == dns.RcodeSuccess && (hasData || p.fallback.count() == 0) {
+	if p.fallback == nil || rcode == dns.RcodeSuccess && (hasData || p.fallback.Count() == 0) {
 		return reply
 	}
 	now := time.Now()
 	if rcode == dns.RcodeNameError { // routers send no SOA, without which the forwarder keeps nothing
-		s.answers.keep(q, p.fallback, now)
+		s.answers.Keep(q, p.fallback, now)
 	}
-	reply, _ = p.fallback.write(q, out[:0], uint32(now.Unix()))
+	reply, _ = p.fallback.Write(q, out[:0], uint32(now.Unix()))
 	return reply
 }
 

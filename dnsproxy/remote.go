@@ -9,13 +9,13 @@ import (
 
 	"berth"
 	"berth/dnsproxy/internal/failoverdc"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/backoff"
 	"berth/internal/host/hostclock"
+	"berth/internal/signal"
 
 	"github.com/miekg/dns"
-
-	"berth/internal/signal"
 )
 
 // Times and limits of asking other datacenters.
@@ -44,7 +44,7 @@ type remoteRows struct {
 
 // remoteName is what is known about a name in another datacenter.
 type remoteName struct {
-	version version // counts refreshes
+	version response.Version // counts refreshes
 
 	mu     sync.Mutex // guards what follows
 	rows   *remoteRows
@@ -259,7 +259,7 @@ func (z *zones) remote(b *build, n *catalogName) plan {
 	}
 	p := b.fromRemote(n, r)
 	if p.answer != nil {
-		p.answer.version, p.answer.seen = &known.version, seen
+		p.answer.Version, p.answer.Seen = &known.version, seen
 	}
 	return p
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -64,7 +65,7 @@ func (z *zones) reverseOfCatalog(b *build, q *wire.Query) (plan, bool) {
 	if !ok || !full {
 		return plan{}, false
 	}
-	seen := z.versions.all.Load()
+	seen := z.versions.All.Load()
 	v := z.view()
 	if v == nil || !v.Synced() {
 		return plan{}, false
@@ -73,7 +74,7 @@ func (z *zones) reverseOfCatalog(b *build, q *wire.Query) (plan, bool) {
 	if a == nil {
 		return plan{}, false
 	}
-	a.version, a.seen = &z.versions.all, seen
+	a.Version, a.Seen = &z.versions.All, seen
 	return plan{answer: a}, true
 }
 
@@ -85,9 +86,9 @@ func (z *zones) privateReverse(b *build, q *wire.Query) (plan, bool) {
 		return plan{}, false
 	}
 	b.apex = at
-	seen := z.versions.all.Load() // the address may come into the catalog
+	seen := z.versions.All.Load() // the address may come into the catalog
 	a := b.local(at == 0 || !full && ip.IsValid())
-	a.version, a.seen = &z.versions.all, seen
+	a.Version, a.Seen = &z.versions.All, seen
 	if full && (ip.IsLoopback() || ip.IsUnspecified()) {
 		return plan{answer: a}, true
 	}
@@ -95,7 +96,7 @@ func (z *zones) privateReverse(b *build, q *wire.Query) (plan, bool) {
 }
 
 // pointers is at most maxPointers names of an address, nodes first; nil if there is none.
-func (b *build) pointers(v View, ip netip.Addr) *answer {
+func (b *build) pointers(v View, ip netip.Addr) *response.Response {
 	a := b.answer()
 	for _, n := range v.Addr(ip) {
 		prefix := n.Node + ".node"
@@ -103,16 +104,16 @@ func (b *build) pointers(v View, ip netip.Addr) *answer {
 			prefix = strings.ToLower(n.Service) + ".service"
 		}
 		if name, ok := b.below(prefix); ok {
-			a.recs = append(a.recs, record{body: nameBody(dns.TypePTR, b.set.nodeTTL, name)})
+			a.Records = append(a.Records, response.Record{Body: response.NameBody(dns.TypePTR, b.set.nodeTTL, name)})
 		}
-		if len(a.recs) == maxPointers {
+		if len(a.Records) == maxPointers {
 			break
 		}
 	}
-	if len(a.recs) == 0 {
+	if len(a.Records) == 0 {
 		return nil
 	}
-	a.lead = len(a.recs)
+	a.Lead = len(a.Records)
 	if b.qtype != dns.TypePTR && b.qtype != dns.TypeANY {
 		return b.nodata()
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -15,7 +16,7 @@ import (
 //
 // Only this host's search list is known. A container or another host may have any, so for them every suffix counts
 // behind a service that exists. Other names may be those of another Consul, in a domain such as consul.example.com.
-func (z *zones) denySearchSuffix(set *settings, q *wire.Query) *answer {
+func (z *zones) denySearchSuffix(set *settings, q *wire.Query) *response.Response {
 	name := q.Name()
 	for at := 1 + int(name[0]); at < len(name); at += 1 + int(name[at]) {
 		if z.suffixesHost(set, q, at) {

@@ -18,6 +18,7 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/failoverdc"
 	"berth/dnsproxy/internal/recent"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
@@ -32,7 +33,7 @@ import (
 type Server struct {
 	log       *slog.Logger
 	zones     zones
-	answers   table
+	answers   response.Table
 	forwarder *forward.Forwarder
 	stats     stats
 	inProcess *counters // of Resolve
@@ -202,9 +203,9 @@ func (s *Server) CatalogChanged(changes []berth.Change) {
 	}
 	s.zones.hosts.changed(changes, s.zones.view, s.zones.failovers.Hosts, s.zones.checkRules())
 	if s.zones.failovers.Update() {
-		s.zones.versions.changed([]berth.Change{{All: true}})
+		s.zones.versions.Changed([]berth.Change{{All: true}})
 	}
-	s.zones.versions.changed(changes)
+	s.zones.versions.Changed(changes)
 	s.lookups.CatalogChanged(changes)
 }
 
@@ -265,7 +266,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 // local answers from a kept answer, from the forwarder's cache, or from the catalog. With later, other hosts have to
 // be asked.
 func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, c *counters) (reply []byte, from string, later *plan) {
-	if a := s.answers.find(q); a != nil && a.fresh(&set.responseSettings, now) {
+	if a := s.answers.Find(q); a != nil && a.Fresh(&set.Settings, now) {
 		c.zoneHits.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
@@ -296,7 +297,7 @@ func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, 
 		later := p // only a plan for later needs memory of its own
 		return nil, "", &later
 	}
-	s.answers.keep(q, p.answer, now)
+	s.answers.Keep(q, p.answer, now)
 	c.zoneMisses.Add(1)
 	return s.send(q, p.answer, out, now, c), "zone", nil
 }
@@ -322,18 +323,18 @@ func unsupported(q *wire.Query) uint16 {
 }
 
 // send writes a as the reply to q and counts it. nil is no reply.
-func (s *Server) send(q *wire.Query, a *answer, out []byte, now time.Time, c *counters) []byte {
-	if a.rcode == dns.RcodeServerFailure && !q.TCP && s.zones.leftToRetry() {
+func (s *Server) send(q *wire.Query, a *response.Response, out []byte, now time.Time, c *counters) []byte {
+	if a.Rcode == dns.RcodeServerFailure && !q.TCP && s.zones.leftToRetry() {
 		return nil
 	}
-	reply, cut := a.write(q, out, uint32(now.Unix()))
+	reply, cut := a.Write(q, out, uint32(now.Unix()))
 	if cut {
 		c.truncated.Add(1)
 		if q.TCP && s.stats.cutLog.Allow(now, time.Minute) {
-			s.log.Warn("answer is too large even for TCP, cut", "name", wire.NameText(q.Name()), "records", a.count())
+			s.log.Warn("answer is too large even for TCP, cut", "name", wire.NameText(q.Name()), "records", a.Count())
 		}
 	}
-	c.rcode(a.rcode)
+	c.rcode(a.Rcode)
 	s.noteLookup(q, a, now, c)
 	return reply
 }
@@ -357,7 +358,7 @@ func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out [
 	a := s.zones.elsewhere(ctx, q, *p)
 	s.markLookup(q, a)
 	if a == p.answer { // a settled plan; last_known needs the table
-		s.answers.keep(q, a, time.Now())
+		s.answers.Keep(q, a, time.Now())
 	}
 	reply := s.send(q, a, out, time.Now(), c)
 	s.stats.elsewhere.add(time.Since(began))

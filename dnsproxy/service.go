@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 	"berth/internal/wanaddr"
@@ -33,7 +34,7 @@ type build struct {
 
 	chosen bool   // a prepared query has picked the instances by health
 	sorted bool   // it has also put the nearest first
-	brief  bool   // see source.brief
+	brief  bool   // see response.Basis.Brief
 	zones  *zones // for the addresses of host names in the cache; may be nil
 	once   bool   // the answer has such addresses
 }
@@ -224,7 +225,7 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 		if exists && b.set.zone.EmptyService == EmptyNODATA {
 			a = b.nodata()
 		}
-		a.empty = exists
+		a.Empty = exists
 		return plan{answer: a}
 	}
 	held := list[0].class.Health == choice.Held // the hold ends without a change in the catalog
@@ -286,7 +287,7 @@ func (b *build) addressLimit(policy choice.Policy) int {
 // addressAnswer has one record per distinct address.
 func (b *build) addressAnswer(list []instance, policy choice.Policy, ttl uint32) plan {
 	a := b.answer()
-	a.partial, a.limit, a.udpLimit = true, b.addressLimit(policy), b.set.zone.UDPAnswerLimit
+	a.Partial, a.Limit, a.UDPLimit = true, b.addressLimit(policy), b.set.zone.UDPAnswerLimit
 	type weighted struct {
 		ip     netip.Addr
 		weight uint16
@@ -307,16 +308,16 @@ func (b *build) addressAnswer(list []instance, policy choice.Policy, ttl uint32)
 			add(in.v6, in.weight)
 		}
 	}
-	a.recs = make([]record, 0, len(distinct))
+	a.Records = make([]response.Record, 0, len(distinct))
 	heaviest, equal := uint16(0), true
 	for _, d := range distinct {
-		a.recs = append(a.recs, record{body: addressBody(d.ip, ttl), weight: d.weight})
-		heaviest, equal = max(heaviest, d.weight), equal && d.weight == a.recs[0].weight
+		a.Records = append(a.Records, response.Record{Body: response.AddressBody(d.ip, ttl), Weight: d.weight})
+		heaviest, equal = max(heaviest, d.weight), equal && d.weight == a.Records[0].Weight
 	}
 	if !equal {
-		a.heaviest = heaviest
+		a.Heaviest = heaviest
 	}
-	if len(a.recs) == 0 {
+	if len(a.Records) == 0 {
 		return plan{answer: b.nodata()}
 	}
 	return plan{answer: a}
@@ -329,9 +330,9 @@ func (b *build) alias(host string, ttl uint32) plan {
 
 // srvAnswer has one SRV record per distinct (node, address, port), with the target's addresses for ADDITIONAL. A record
 // that cannot be packed is left out.
-func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uint32) *answer {
+func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uint32) *response.Response {
 	a := b.answer()
-	a.udpLimit = b.set.zone.UDPAnswerLimit
+	a.UDPLimit = b.set.zone.UDPAnswerLimit
 	seen := map[recordKey]bool{}
 	for _, in := range list {
 		key := srvKey(in)
@@ -340,14 +341,14 @@ func (b *build) srvAnswer(list []instance, entries []*berth.HealthEntry, ttl uin
 		}
 		seen[key] = true
 		if r, ok := b.srvRecord(in, ttl); ok {
-			a.recs = append(a.recs, r)
+			a.Records = append(a.Records, r)
 		}
 	}
-	if len(a.recs) == 0 {
+	if len(a.Records) == 0 {
 		return b.nodata()
 	}
 	if b.set.zone.NodeMetaTXT {
-		a.meta = b.nodeMeta(entries, ttl)
+		a.Meta = b.nodeMeta(entries, ttl)
 	}
 	return a
 }
@@ -376,20 +377,20 @@ func (b *build) recordKeys(keys []recordKey, in instance) []recordKey {
 }
 
 // srvRecord is the SRV record of an instance; false: it cannot be packed.
-func (b *build) srvRecord(in instance, ttl uint32) (record, bool) {
+func (b *build) srvRecord(in instance, ttl uint32) (response.Record, bool) {
 	target, v4, v6, ok := b.srvTarget(in)
 	if !ok {
-		return record{}, false
+		return response.Record{}, false
 	}
-	r := record{body: srvBody(ttl, 1, in.weight, in.port, target), target: 16}
+	r := response.Record{Body: response.SRVBody(ttl, 1, in.weight, in.port, target), Target: 16}
 	if v4.IsValid() {
-		r.extra = append(r.extra, addressBody(v4, ttl))
+		r.Extra = append(r.Extra, response.AddressBody(v4, ttl))
 	}
 	if v6.IsValid() {
-		r.extra = append(r.extra, addressBody(v6, ttl))
+		r.Extra = append(r.Extra, response.AddressBody(v6, ttl))
 	}
 	if in.host != "" && b.zones != nil {
-		r.extra, b.once = b.zones.known(b.set, b.asker, target, ttl), true
+		r.Extra, b.once = b.zones.known(b.set, b.asker, target, ttl), true
 	}
 	return r, true
 }
@@ -421,8 +422,8 @@ func (b *build) below(prefix string) ([]byte, bool) {
 }
 
 // nodeMeta is the metadata of all nodes of entries as TXT records.
-func (b *build) nodeMeta(entries []*berth.HealthEntry, ttl uint32) []record {
-	var out []record
+func (b *build) nodeMeta(entries []*berth.HealthEntry, ttl uint32) []response.Record {
+	var out []response.Record
 	seen := map[string]bool{}
 	for _, e := range entries {
 		if e.Node == nil || seen[e.Node.Name] {
@@ -434,7 +435,7 @@ func (b *build) nodeMeta(entries []*berth.HealthEntry, ttl uint32) []record {
 			continue
 		}
 		for _, r := range metaRecords(e.Node.Meta, ttl) {
-			r.owner = owner
+			r.Owner = owner
 			out = append(out, r)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 )
 
@@ -60,7 +61,7 @@ func (x zoneIndex[Z]) find(name []byte) (*Z, int) {
 // settings are a Config and the files it names, in the form that answers need. They are replaced as a whole; answers made
 // under old settings are stale.
 type settings struct {
-	responseSettings
+	response.Settings
 	zone     ZoneConfig
 	fwd      forward.Config
 	dc       string // lower case
@@ -101,7 +102,7 @@ func newSettings(c *Config, static *staticData) *settings {
 		nodeTTL: wire.TTL(c.Zone.NodeTTL), negTTL: wire.TTL(c.Zone.NegTTL),
 		self: c.AdvertiseAddr.Unmap(), static: static,
 	}
-	s.Truncate, s.LastKnown, s.Loaded = c.Zone.Truncate, c.Zone.EmptyService == EmptyLastKnown, &s.responseSettings
+	s.Truncate, s.LastKnown, s.Loaded = c.Zone.Truncate, c.Zone.EmptyService == EmptyLastKnown, &s.Settings
 	s.suffixes = append(s.suffixes, newDomain(c.Zone.Domain))
 	if c.Zone.AltDomain != "" {
 		s.suffixes = append(s.suffixes, newDomain(c.Zone.AltDomain))

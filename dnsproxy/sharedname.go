@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/internal/records"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -70,8 +71,8 @@ func (in *inquiry) deniedElsewhere(q *wire.Query) bool {
 
 func isCNAME(rr records.Record) bool { return rr.Type == dns.TypeCNAME }
 
-func recordOf(rr records.Record) record {
-	return record{owner: []byte(rr.Owner), body: rr.AppendBody(nil)}
+func recordOf(rr records.Record) response.Record {
+	return response.Record{Owner: []byte(rr.Owner), Body: rr.AppendBody(nil)}
 }
 
 func (in *inquiry) build(q *wire.Query) *build {
@@ -80,18 +81,18 @@ func (in *inquiry) build(q *wire.Query) *build {
 
 // besideAddress rewrites an upstream's NXDOMAIN or CNAME for a container's name, since caches would apply either to the
 // address too. The name gets the records of the CNAME's target, except those that would make it a zone.
-func (in *inquiry) besideAddress(q *wire.Query, r *records.Response) *answer {
+func (in *inquiry) besideAddress(q *wire.Query, r *records.Response) *response.Response {
 	a := in.build(q).nodata()
-	a.aa, a.tc = false, r.Truncated() && !q.TCP
+	a.Authoritative, a.RetryTCP = false, r.Truncated() && !q.TCP
 	inherits := !slices.Contains([]uint16{dns.TypeCNAME, dns.TypeSOA, dns.TypeNS, dns.TypeDS, dns.TypeDNSKEY}, q.Type)
 	for _, rr := range r.Answer {
 		if rr.Type == q.Type && inherits {
-			a.soa, a.recs = nil, append(a.recs, record{body: rr.AppendBody(nil)})
+			a.SOA, a.Records = nil, append(a.Records, response.Record{Body: rr.AppendBody(nil)})
 		}
 	}
 	for _, rr := range r.Authority {
 		if _, above := wire.Suffix(q.Name(), []byte(records.Lower(rr.Owner))); above && rr.Type == dns.TypeSOA {
-			a.soa, a.auth = nil, []record{recordOf(rr)}
+			a.SOA, a.Authority = nil, []response.Record{recordOf(rr)}
 		}
 	}
 	return a
@@ -106,7 +107,7 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 	if r == nil || q.Type == dns.TypeCNAME || q.Type == dns.TypeANY {
 		return p
 	}
-	var chain []record
+	var chain []response.Record
 	for _, rr := range matching(r.Answer, isCNAME) {
 		chain = append(chain, recordOf(rr))
 		target := q.About([]byte(rr.Target()), q.Type)
@@ -123,13 +124,13 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
 		case local.cname != "":
 			return in.build(q).alias(dotted(target.Name()), rr.TTL)
-		case local.answer.rcode != dns.RcodeSuccess:
+		case local.answer.Rcode != dns.RcodeSuccess:
 			return local
 		default:
 			a := in.build(q).nodata()
-			a.aa, a.recs, a.lead = false, chain, len(chain)
-			if a.take(local.answer, target.Name()); local.hasRecords() {
-				a.soa = nil
+			a.Authoritative, a.Records, a.Lead = false, chain, len(chain)
+			if a.Take(local.answer, target.Name()); local.hasRecords() {
+				a.SOA = nil
 			}
 			return plan{answer: a}.onceIf(true)
 		}

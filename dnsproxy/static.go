@@ -6,6 +6,7 @@ import (
 	"sort"
 	"strings"
 
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -160,10 +161,10 @@ func (b *build) static(q *wire.Query) (plan, bool) {
 			a := b.answer()
 			for _, name := range d.reverse[ip] {
 				if packed, ok := wire.AppendName(nil, name); ok {
-					a.recs = append(a.recs, record{body: nameBody(dns.TypePTR, d.ttl, packed)})
+					a.Records = append(a.Records, response.Record{Body: response.NameBody(dns.TypePTR, d.ttl, packed)})
 				}
 			}
-			a.lead = len(a.recs)
+			a.Lead = len(a.Records)
 			return plan{answer: a}, true
 		}
 	}
@@ -187,29 +188,29 @@ func (d *staticData) nameAnswer(b *build, n *staticName) (plan, bool) {
 	is := func(t uint16) bool { return b.qtype == t || b.qtype == dns.TypeANY }
 	firstV6 := sort.Search(len(n.addrs), func(i int) bool { return n.addrs[i].Is6() })
 	if is(dns.TypeA) {
-		a.addAddresses(n.addrs[:firstV6], d.ttl)
+		a.AddAddresses(n.addrs[:firstV6], d.ttl)
 	}
 	if is(dns.TypeAAAA) {
-		a.addAddresses(n.addrs[firstV6:], d.ttl)
+		a.AddAddresses(n.addrs[firstV6:], d.ttl)
 	}
-	a.partial = true
+	a.Partial = true
 	if is(dns.TypeTXT) {
-		for i := range spread(len(n.txts), maxRecords) {
-			if body := txtBody(d.ttl, n.txts[i]); body != nil {
-				a.recs = append(a.recs, record{body: body})
+		for i := range response.Spread(len(n.txts), response.MaxRecords) {
+			if body := response.TXTBody(d.ttl, n.txts[i]); body != nil {
+				a.Records = append(a.Records, response.Record{Body: body})
 			}
 		}
 	}
 	if is(dns.TypeSRV) {
-		for i := range spread(len(n.srvs), maxRecords) {
+		for i := range response.Spread(len(n.srvs), response.MaxRecords) {
 			v := n.srvs[i]
 			if target, ok := wire.AppendName(nil, v.Target); ok {
-				a.recs = append(a.recs, record{body: srvBody(d.ttl, uint16(v.Priority), uint16(v.Weight), uint16(v.Port), target)})
+				a.Records = append(a.Records, response.Record{Body: response.SRVBody(d.ttl, uint16(v.Priority), uint16(v.Weight), uint16(v.Port), target)})
 			}
 		}
 	}
 	if packed, ok := wire.AppendName(nil, n.ptr); ok && n.ptr != "" && is(dns.TypePTR) {
-		a.recs = append(a.recs, record{body: nameBody(dns.TypePTR, d.ttl, packed)})
+		a.Records = append(a.Records, response.Record{Body: response.NameBody(dns.TypePTR, d.ttl, packed)})
 	}
-	return plan{answer: a}, len(a.recs) > 0
+	return plan{answer: a}, len(a.Records) > 0
 }

@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/failoverdc"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 	"berth/internal/dropin/dnsmasq"
@@ -25,7 +26,7 @@ import (
 type zones struct {
 	log       *slog.Logger
 	view      func() View
-	versions  versions
+	versions  response.Versions
 	remotes   remotes
 	failovers *failoverdc.Follower
 	failed    atomic.Pointer[choice.Hosts] // see Server.SetHosts
@@ -38,7 +39,7 @@ type zones struct {
 
 // plan is how a question will be answered. One of answer, remote, pending, cname and route is set.
 type plan struct {
-	answer  *answer
+	answer  *response.Response
 	remote  *catalogName        // takes a question to another datacenter: see remote.go
 	pending *failoverdc.Refresh // of a failover datacenter, after which the plan is made again: see fallback.go
 	cname   string              // host name to follow: see chase.go
@@ -46,9 +47,9 @@ type plan struct {
 	route   *forward.Route      // upstreams to ask
 	build   *build
 
-	fallback *answer  // with route: the answer unless an upstream knows the name
-	inquiry  *inquiry // with route: it waits for these upstreams, after which the plan is made again
-	reply    []byte   // with route: what the upstreams have replied already
+	fallback *response.Response // with route: the answer unless an upstream knows the name
+	inquiry  *inquiry           // with route: it waits for these upstreams, after which the plan is made again
+	reply    []byte             // with route: what the upstreams have replied already
 
 	host      bool // the name is a container's
 	proven    bool // it is so by a proof, which holds for no alias
@@ -60,8 +61,8 @@ type plan struct {
 
 // hasRecords reports whether a local plan is an alias, or has more than CNAMEs.
 func (p *plan) hasRecords() bool {
-	if a := p.answer; a != nil && a.count() > 0 {
-		return wire.Get16(a.record(a.count()-1).body, 0) != dns.TypeCNAME
+	if a := p.answer; a != nil && a.Count() > 0 {
+		return wire.Get16(a.Record(a.Count()-1).Body, 0) != dns.TypeCNAME
 	}
 	return p.cname != ""
 }
@@ -69,7 +70,7 @@ func (p *plan) hasRecords() bool {
 // onceIf keeps the plan's response from being stored, if it has one and the condition holds.
 func (p plan) onceIf(condition bool) plan {
 	if condition && p.answer != nil {
-		p.answer.once = true
+		p.answer.Once = true
 	}
 	return p
 }
@@ -98,26 +99,26 @@ func (z *zones) plan(set *settings, q *wire.Query) plan {
 // planWithin is plan without regard to the upstreams' responses. A name exists if static data has other types of it or
 // names below it, whatever the other sources say.
 func (z *zones) planWithin(scope hostScope, set *settings, q *wire.Query) plan {
-	seen := z.versions.all.Load()
+	seen := z.versions.All.Load()
 	p := set.static.dnsmasq.restrict(set, q, z.firstPlan(scope, set, q))
 	if p.route != nil && q.Src.Addr() == hostdns.LinkAddr { // systemd-resolved has routed the name here, and would do so again
 		p = plan{answer: (&build{set: set, zone: set.domain, at: -1}).nxdomain()}.onceIf(true)
 	}
-	if p.answer != nil && p.answer.version == nil { // a container may get the name
-		p.answer.version, p.answer.seen = &z.versions.all, seen
+	if p.answer != nil && p.answer.Version == nil { // a container may get the name
+		p.answer.Version, p.answer.Seen = &z.versions.All, seen
 	}
 	switch {
 	case p.route != nil:
 		p.route.Exists = set.static.exists(q.Name())
 		if a := p.fallback; a != nil {
-			a.version, a.seen = &z.versions.all, seen
+			a.Version, a.Seen = &z.versions.All, seen
 			if p.route.Exists {
-				a.rcode = dns.RcodeSuccess
+				a.Rcode = dns.RcodeSuccess
 			}
 		}
-	case p.answer != nil && p.answer.rcode == dns.RcodeNameError && set.static.exists(q.Name()):
+	case p.answer != nil && p.answer.Rcode == dns.RcodeNameError && set.static.exists(q.Name()):
 		a := *p.answer
-		a.rcode, a.empty = dns.RcodeSuccess, false
+		a.Rcode, a.Empty = dns.RcodeSuccess, false
 		p.answer = &a
 	}
 	return p
@@ -183,7 +184,7 @@ func (z *zones) byName(b *build, q *wire.Query, rule *rule, ruleAt int) plan {
 }
 
 // local is the answer in a zone of ours without data.
-func (b *build) local(apex bool) *answer {
+func (b *build) local(apex bool) *response.Response {
 	if apex {
 		return b.nodata()
 	}
@@ -208,8 +209,8 @@ func (z *zones) catalog(b *build, labels []string) plan {
 		remote := n // only this one needs memory of its own
 		return z.remote(b, &remote)
 	}
-	version := z.versions.of(n.name)
-	seen, seenOfAll := version.Load(), z.versions.all.Load()
+	version := z.versions.Of(n.name)
+	seen, seenOfAll := version.Load(), z.versions.All.Load()
 	v := z.view()
 	if v == nil || !v.Synced() {
 		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady)}
@@ -219,7 +220,7 @@ func (z *zones) catalog(b *build, labels []string) plan {
 	}
 	r := n.exactRows(v)
 	if !r.found() { // the answer depends on other names, too
-		r, version, seen = n.otherRows(v), &z.versions.all, seenOfAll
+		r, version, seen = n.otherRows(v), &z.versions.All, seenOfAll
 	}
 	if n.kind == kindContainer || n.kind == kindProject {
 		r.instances = ownPorts(v, r.instances, b.at < 0)
@@ -237,7 +238,7 @@ func (z *zones) catalog(b *build, labels []string) plan {
 		p = b.fromRows(&n, r)
 	}
 	if p.answer != nil {
-		p.answer.version, p.answer.seen, p.answer.own = version, seen, version != &z.versions.all
+		p.answer.Version, p.answer.Seen, p.answer.Own = version, seen, version != &z.versions.All
 	}
 	return p
 }
@@ -324,31 +325,31 @@ func (b *build) fromRows(n *catalogName, r rows) plan {
 }
 
 // apexAnswer is for the catalog's domain itself.
-func (b *build) apexAnswer(v View) *answer {
+func (b *build) apexAnswer(v View) *response.Response {
 	a := b.answer()
 	switch b.qtype {
 	case dns.TypeSOA:
-		a.recs, a.dated = []record{{body: b.soaBody(b.at)}}, true
-		a.auth, a.glue = b.nameServers(v)
+		a.Records, a.Dated = []response.Record{{Body: b.soaBody(b.at)}}, true
+		a.Authority, a.Glue = b.nameServers(v)
 	case dns.TypeNS:
-		a.recs, a.glue = b.nameServers(v)
+		a.Records, a.Glue = b.nameServers(v)
 	default:
 		return b.nodata()
 	}
-	a.lead = len(a.recs)
+	a.Lead = len(a.Records)
 	return a
 }
 
 // nameServers is up to three server nodes as NS records of the apex, with their addresses.
-func (b *build) nameServers(v View) (ns, glue []record) {
+func (b *build) nameServers(v View) (ns, glue []response.Record) {
 	servers := append(v.Servers()[:0:0], v.Servers()...)
 	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 	ttl := b.set.nodeTTL
 	add := func(name []byte, ips ...netip.Addr) {
-		ns = append(ns, record{body: nameBody(dns.TypeNS, ttl, name)})
+		ns = append(ns, response.Record{Body: response.NameBody(dns.TypeNS, ttl, name)})
 		for _, ip := range ips {
 			if ip.IsValid() {
-				glue = append(glue, record{owner: name, body: addressBody(ip, ttl)})
+				glue = append(glue, response.Record{Owner: name, Body: response.AddressBody(ip, ttl)})
 			}
 		}
 	}
@@ -396,7 +397,7 @@ func (b *build) forward(q *wire.Query, rule int) plan {
 		return plan{answer: b.minimalANY(q)}
 	case q.Type == dns.TypeAAAA && b.set.fwd.FilterAAAA:
 		a := b.answer()
-		a.aa = false
+		a.Authoritative = false
 		return plan{answer: a}
 	}
 	return plan{route: &forward.Route{Rule: rule}}
@@ -414,7 +415,7 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 		p, unknown := plan{}, true
 		for _, what := range []string{"service", "node", "container"} {
 			p = z.catalog(b, []string{label, what})
-			if unknown = p.answer != nil && p.answer.rcode == dns.RcodeNameError; !unknown || p.answer.empty {
+			if unknown = p.answer != nil && p.answer.Rcode == dns.RcodeNameError; !unknown || p.answer.Empty {
 				break
 			}
 		}
@@ -424,7 +425,7 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 		}
 		switch q.Type {
 		case dns.TypeA, dns.TypeAAAA, dns.TypeSRV, dns.TypeANY:
-			if !unknown || p.answer.empty && !b.set.fwd.NoDomainNeeded {
+			if !unknown || p.answer.Empty && !b.set.fwd.NoDomainNeeded {
 				return p, true
 			}
 		default:
@@ -440,15 +441,15 @@ func (z *zones) short(b *build, q *wire.Query) (plan, bool) {
 }
 
 // minimalANY answers ANY outside our zones (RFC 8482): ask again over TCP, or HINFO.
-func (b *build) minimalANY(q *wire.Query) *answer {
+func (b *build) minimalANY(q *wire.Query) *response.Response {
 	a := b.answer()
-	a.aa = false
+	a.Authoritative = false
 	if !q.TCP && !q.Loopback {
-		a.tc = true
+		a.RetryTCP = true
 		return a
 	}
 	data := append([]byte{7}, "RFC8482\x00"...)
-	a.recs = []record{{body: append(rrBody(dns.TypeHINFO, 3600, len(data)), data...)}}
+	a.Records = []response.Record{{Body: append(response.Body(dns.TypeHINFO, 3600, len(data)), data...)}}
 	return a
 }
 

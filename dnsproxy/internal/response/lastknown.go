@@ -1,4 +1,4 @@
-package dnsproxy
+package response
 
 import (
 	"encoding/binary"
@@ -12,22 +12,22 @@ import (
 
 // useLastKnown gives an empty response the records of old, the previous one. It leaves out addresses in bridges that
 // were created in between: these are withheld now, or were those of a removed network, and lead to other containers.
-func (a *answer) useLastKnown(old *answer) {
-	if old == nil || old.set.Loaded != a.set.Loaded {
+func (a *Response) useLastKnown(old *Response) {
+	if old == nil || old.Settings.Loaded != a.Settings.Loaded {
 		return
 	}
 	last := *old
-	if added := addedBridges(old.set.Bridges, a.set.Bridges); len(added) > 0 {
+	if added := addedBridges(old.Settings.Bridges, a.Settings.Bridges); len(added) > 0 {
 		inAdded := func(body []byte) bool { return inBridges(body, added) }
-		last.recs, last.pooled = nil, nil
-		for i := range old.count() {
-			if r := old.record(i); !inAdded(r.body) && !slices.ContainsFunc(r.extra, inAdded) {
-				last.recs = append(last.recs, *r)
+		last.Records, last.Pooled = nil, nil
+		for i := range old.Count() {
+			if r := old.Record(i); !inAdded(r.Body) && !slices.ContainsFunc(r.Extra, inAdded) {
+				last.Records = append(last.Records, *r)
 			}
 		}
 	}
-	if last.count() > 0 {
-		last.set, last.version, last.seen, last.brief = a.set, a.version, a.seen, a.brief
+	if last.Count() > 0 {
+		last.Settings, last.Version, last.Seen, last.Brief = a.Settings, a.Version, a.Seen, a.Brief
 		*a = last
 	}
 }

@@ -1,4 +1,4 @@
-package dnsproxy
+package response
 
 import (
 	"iter"
@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxRecords is more than a message holds: a record has at least 12 bytes.
-	maxRecords = dns.MaxMsgSize / 12
+	// MaxRecords is more than a message holds: a record has at least 12 bytes.
+	MaxRecords = dns.MaxMsgSize / 12
 	// maxShuffled is the most records that a response is drawn from.
 	maxShuffled = 1<<16 - 1
 	// weightedPlaces is how many records at the start of a response are drawn by weight.
@@ -21,9 +21,9 @@ const (
 	copyFrom = 64
 )
 
-// spread yields up to limit indexes of a list of n. Of a longer list they are evenly spaced from a
+// Spread yields up to limit indexes of a list of n. Of a longer list they are evenly spaced from a
 // random start, so that each index has the same chance.
-func spread(n, limit int) iter.Seq[int] {
+func Spread(n, limit int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		picks, start := min(n, limit), 0
 		if n > limit {
@@ -63,13 +63,13 @@ func order(q *wire.Query, n int) []uint16 {
 
 // draw picks the record for place i from those not placed yet: by weight for the first places,
 // then at random.
-func (a *answer) draw(perm []uint16, i int) {
+func (a *Response) draw(perm []uint16, i int) {
 	left := perm[i:]
 	if len(left) < 2 {
 		return
 	}
 	var j int
-	if a.heaviest > 0 && i < a.lead+weightedPlaces {
+	if a.Heaviest > 0 && i < a.Lead+weightedPlaces {
 		j = a.drawByWeight(left)
 	} else {
 		j = rand.IntN(len(left))
@@ -79,10 +79,10 @@ func (a *answer) draw(perm []uint16, i int) {
 
 // drawByWeight returns an index of left. Rejection sampling needs a few tries however many records
 // there are, unless a few of them have nearly all the weight.
-func (a *answer) drawByWeight(left []uint16) int {
-	weight := func(j int) uint32 { return uint32(a.record(int(left[j])).weight) }
+func (a *Response) drawByWeight(left []uint16) int {
+	weight := func(j int) uint32 { return uint32(a.Record(int(left[j])).Weight) }
 	for range len(left) / 4 {
-		if j := rand.IntN(len(left)); rand.Uint32N(uint32(a.heaviest)) < weight(j) {
+		if j := rand.IntN(len(left)); rand.Uint32N(uint32(a.Heaviest)) < weight(j) {
 			return j
 		}
 	}

@@ -1,4 +1,4 @@
-package dnsproxy
+package response
 
 import (
 	"hash/maphash"
@@ -23,13 +23,13 @@ const (
 	tableBytes = 64 << 20
 )
 
-// table keeps local answers by name and type. It is bounded: names that clients invent may replace other answers, but
+// Table keeps responses by name and type. It is bounded: names that clients invent may replace other answers, but
 // these are quickly built again from memory.
-type table struct {
+type Table struct {
 	bytes  atomic.Int64 // sum of the sizes
 	shards [tableShards]struct {
 		mu sync.RWMutex // guards m
-		m  map[uint64]*answer
+		m  map[uint64]*Response
 		_  [32]byte
 	}
 }
@@ -48,8 +48,8 @@ func slot(q *wire.Query) uint64 {
 
 var seed = maphash.MakeSeed()
 
-// find is the answer kept for q, fresh or not, or nil.
-func (t *table) find(q *wire.Query) *answer {
+// Find is the answer kept for q, fresh or not, or nil.
+func (t *Table) Find(q *wire.Query) *Response {
 	if q.OwnProject { // other containers in the client's networks get another answer
 		return nil
 	}
@@ -64,30 +64,30 @@ func (t *table) find(q *wire.Query) *answer {
 	return a
 }
 
-// keep stores an answer for the next question of the same name and type, unless it is only true for now.
-func (t *table) keep(q *wire.Query, a *answer, now time.Time) {
-	if a.once || a.rcode == dns.RcodeServerFailure || a.tc || q.Type == dns.TypeANY || q.OwnProject {
+// Keep stores an answer for the next question of the same name and type, unless it is only true for now.
+func (t *Table) Keep(q *wire.Query, a *Response, now time.Time) {
+	if a.Once || a.Rcode == dns.RcodeServerFailure || a.RetryTCP || q.Type == dns.TypeANY || q.OwnProject {
 		return
 	}
-	if a.empty && a.set.LastKnown {
-		a.useLastKnown(t.find(q))
+	if a.Empty && a.Settings.LastKnown {
+		a.useLastKnown(t.Find(q))
 	}
 	a.born = hostclock.Steady(now)
 	t.put(q, a)
 }
 
 // put stores an answer. Answers about names in the catalog may fill more of the table than others.
-func (t *table) put(q *wire.Query, a *answer) {
+func (t *Table) put(q *wire.Query, a *Response) {
 	a.key, a.networks, a.size = string(q.Key()), q.Networks, estimateSize(a)
 	h := slot(q)
 	sh := &t.shards[h%tableShards]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if sh.m == nil {
-		sh.m = map[uint64]*answer{}
+		sh.m = map[uint64]*Response{}
 	}
 	limit := shardMax
-	if a.own {
+	if a.Own {
 		limit = shardNames
 	}
 	drop := 0
@@ -109,14 +109,14 @@ func (t *table) put(q *wire.Query, a *answer) {
 }
 
 // estimateSize is about how many bytes the records of a hold.
-func estimateSize(a *answer) int64 {
+func estimateSize(a *Response) int64 {
 	const overhead = 100 // of a record or an address, beside its body
-	size := func(r *record) int64 { return int64(len(r.owner) + len(r.body) + overhead*(1+len(r.extra))) }
+	size := func(r *Record) int64 { return int64(len(r.Owner) + len(r.Body) + overhead*(1+len(r.Extra))) }
 	var sum int64
-	if len(a.pooled) > 0 { // these are alike, and too many to look at after each change
-		sum = int64(len(a.pooled)) * size(a.pooled[0])
+	if len(a.Pooled) > 0 { // these are alike, and too many to look at after each change
+		sum = int64(len(a.Pooled)) * size(a.Pooled[0])
 	}
-	for _, section := range [][]record{a.recs, a.meta} {
+	for _, section := range [][]Record{a.Records, a.Meta} {
 		for i := range section {
 			sum += size(&section[i])
 		}
@@ -124,8 +124,8 @@ func estimateSize(a *answer) int64 {
 	return sum
 }
 
-// len is how many answers are kept.
-func (t *table) len() int {
+// Len is how many answers are kept.
+func (t *Table) Len() int {
 	n := 0
 	for i := range t.shards {
 		t.shards[i].mu.RLock()
