@@ -3,10 +3,8 @@ package dnsproxy
 import (
 	"context"
 	"net/netip"
-	"slices"
 	"time"
 
-	"berth"
 	"berth/internal/backoff"
 	"berth/internal/host/sockets"
 )
@@ -40,30 +38,6 @@ func (s *Server) followBridges(ctx context.Context) error {
 	}
 }
 
-// current returns the settings, which include the bridges. When those have changed, so may any address in an answer.
-func (s *Server) current() *settings {
-	set := s.zones.set.Load()
-	if s.bridges == nil {
-		return set
-	}
-	bridges := s.bridges()
-	if bridges == set.Bridges {
-		return set
-	}
-	next := *set
-	next.Bridges = bridges
-	s.zones.set.CompareAndSwap(set, &next) // after a reload in between, the next query does this again
-	return &next
-}
-
-// isOwn reports whether ip is the host's: the one that it advertises, or one on a Docker bridge.
-func (set *settings) isOwn(ip netip.Addr) bool {
-	if ip = ip.Unmap(); ip == set.self {
-		return true
-	}
-	return set.Bridges != nil && slices.ContainsFunc(set.Bridges.List, func(b berth.Bridge) bool { return b.Gateway == ip })
-}
-
 // sharedLink returns the subnet of the agent's own container that a client is in, or "". Without an engine, that is all
 // that tells a member of an overlay network.
 func (s *Server) sharedLink(client netip.Addr) string {
@@ -79,15 +53,4 @@ func (s *Server) sharedLink(client netip.Addr) string {
 type ownLink struct {
 	netip.Prefix
 	text string
-}
-
-// withholdByFamily decides for each address of a dual-stack instance: IPv4 ranges often overlap where IPv6 ranges do not.
-func (b *build) withholdByFamily(in *instance, s *berth.ServiceInstance) {
-	v4, v6 := b.asker.Withholds(s, in.v4.String()), b.asker.Withholds(s, in.v6.String())
-	switch {
-	case v4 != "" && v6 == "":
-		in.v4, in.way.Withheld = netip.Addr{}, ""
-	case v4 == "" && v6 != "":
-		in.v6, in.way.Withheld = netip.Addr{}, ""
-	}
 }

@@ -125,8 +125,8 @@ type Config struct {
 // What to answer for a service that exists but has no healthy instance.
 const (
 	EmptyNXDOMAIN  = "nxdomain"
-	EmptyNODATA    = "nodata"
-	EmptyLastKnown = "last_known"
+	EmptyNODATA    = emptyNODATA
+	EmptyLastKnown = emptyLastKnown
 )
 
 // When a cut UDP answer carries the TC bit.
@@ -139,7 +139,7 @@ const (
 // Whether the catalog's reverse name of an address comes before the site's.
 const (
 	ReverseFirst    = "first"
-	ReverseFallback = "fallback"
+	ReverseFallback = reverseFallback
 )
 
 // ZoneConfig is how catalog names are answered.

@@ -85,8 +85,8 @@ func isAttribute(labels []string, qtype uint16) bool {
 }
 
 // Hidden says why the complete name of a container is not answered although the container has it, or "".
-func (s *Server) Hidden(name string) string {
-	set := s.zones.set.Load()
+func (z *zones) Hidden(name string) string {
+	set := z.set.Load()
 	packed, ok := wire.PackName(name)
 	if !ok {
 		return ""
@@ -102,7 +102,7 @@ func (s *Server) Hidden(name string) string {
 }
 
 // fromHost answers with the instances that claim a name, here or in a failover datacenter; false: the name is free.
-func (b *build) fromHost(v View, name, tag string, srv srvService) (plan, bool) {
+func (b *build) fromHost(v catalogView, name, tag string, srv srvService) (plan, bool) {
 	service := b.claimant(v, name)
 	claimedHere := service != ""
 	if !claimedHere {

@@ -243,8 +243,8 @@ func TestNames_FromResolvedsLinkOnlyTargetsAreForwarded(t *testing.T) {
 	s.CatalogChanged([]berth.Change{{Host: "shop.lan."}})
 	link := &wire.Query{Src: netip.AddrPortFrom(hostdns.LinkAddr, 9)}
 
-	below := s.zones.plan(s.current(), link.About(newDomain("none.shop.lan").wire, dns.TypeA))
+	below := s.zones.plan(s.zones.current(), link.About(newDomain("none.shop.lan").wire, dns.TypeA))
 	testutil.Equal(t, below.missing() && below.answer.Once, true)
 	alias := link.About(newDomain("shop.lan").wire, dns.TypeA)
-	testutil.Equal(t, s.zones.elsewhere(t.Context(), alias, s.zones.plan(s.current(), alias)).Count(), 2)
+	testutil.Equal(t, s.zones.elsewhere(t.Context(), alias, s.zones.plan(s.zones.current(), alias)).Count(), 2)
 }

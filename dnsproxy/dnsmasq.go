@@ -12,36 +12,6 @@ import (
 	"berth/internal/dropin/dnsmasq"
 )
 
-// dnsmasqRoutes says what is left of dnsmasq's servers without this server's own addresses.
-type dnsmasqRoutes struct {
-	groups      []forward.DomainConfig
-	hasDefaults bool // its files give default upstreams
-	noUpstreams bool // nothing gives any, nor will
-}
-
-// ignores reports whether dnsmasq would pass over a rule. It drops a server that is dnsmasq itself,
-// and prefers a server to "local" for the same pattern, so also for all names.
-func (r *dnsmasqRoutes) ignores(m dnsmasq.Match) bool {
-	return m.Action == dnsmasq.Forward && len(r.groups[m.Group].Servers) == 0 ||
-		m.Action == dnsmasq.Local && m.Any && r.hasDefaults
-}
-
-// loadStatic reads the hosts files, and builds the static data of berth's and dnsmasq's options.
-func (s *Server) loadStatic(c *Config) (*staticData, error) {
-	hosts, err := s.readHosts(c.Static.HostsFiles)
-	if err != nil {
-		return nil, err
-	}
-	static := newStatic(&c.Static, hosts)
-	if c.Dnsmasq != nil {
-		if hosts, err = s.readHosts(c.Dnsmasq.HostsFiles); err != nil {
-			return nil, err
-		}
-		static.dnsmasq = newDnsmasqZone(c.Dnsmasq, hosts)
-	}
-	return static, nil
-}
-
 // sourcesStamp changes when a file does, or an interface that has a name in DNS.
 func (s *Server) sourcesStamp() string {
 	stamp := fingerprint(s.files())

@@ -23,7 +23,8 @@ type dnsmasqZone struct {
 	records map[string][]dnsmasq.Record // by type; a name that only has others below it has nil
 }
 
-func newDnsmasqZone(c *dnsmasq.Config, hosts []hostsEntry) *dnsmasqZone {
+// addDnsmasq adds the records and rules of dnsmasq's configuration and of its hosts files.
+func (static *staticData) addDnsmasq(c *dnsmasq.Config, hosts []hostsEntry) {
 	lines := func(yield func(netip.Addr, []string) bool) {
 		for _, h := range hosts {
 			if !yield(h.ip.WithZone(""), h.names) {
@@ -46,7 +47,7 @@ func newDnsmasqZone(c *dnsmasq.Config, hosts []hostsEntry) *dnsmasqZone {
 			d.records[name] = distinctByType(list)
 		}
 	}
-	return d
+	static.dnsmasq = d
 }
 
 // distinctByType sorts records by type, and keeps the first of those with the same data.
@@ -216,4 +217,18 @@ func (d *dnsmasqZone) restrict(set *settings, q *wire.Query, p plan) plan {
 		p.route.Filter = &d.conf.Filter
 	}
 	return p
+}
+
+// dnsmasqRoutes says what is left of dnsmasq's servers without this server's own addresses.
+type dnsmasqRoutes struct {
+	groups      []forward.DomainConfig
+	hasDefaults bool // its files give default upstreams
+	noUpstreams bool // nothing gives any, nor will
+}
+
+// ignores reports whether dnsmasq would pass over a rule. It drops a server that is dnsmasq itself,
+// and prefers a server to "local" for the same pattern, so also for all names.
+func (r *dnsmasqRoutes) ignores(m dnsmasq.Match) bool {
+	return m.Action == dnsmasq.Forward && len(r.groups[m.Group].Servers) == 0 ||
+		m.Action == dnsmasq.Local && m.Any && r.hasDefaults
 }

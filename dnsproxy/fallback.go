@@ -12,25 +12,19 @@ import (
 	"berth/internal/choice"
 )
 
-// SetHosts names the hosts that do not respond, whatever the catalog says. The instances of failed ones are returned only
-// if a name has no others. Those of suspect ones are omitted only while the name has another regular instance. Each call
-// makes all stored responses stale.
-func (s *Server) SetHosts(failed, suspect []string) {
-	s.zones.failed.Store(choice.NewHosts(failed))
-	s.zones.suspect.Store(choice.NewHosts(suspect))
-	s.zones.versions.Changed([]berth.Change{{All: true}})
+// SetHosts takes the hosts that do not respond, and makes all stored responses stale.
+func (z *zones) SetHosts(failed, suspect []string) {
+	z.failed.Store(choice.NewHosts(failed))
+	z.suspect.Store(choice.NewHosts(suspect))
+	z.versions.Changed([]berth.Change{{All: true}})
 }
 
-// SetFailedHosts is SetHosts without suspect ones.
-func (s *Server) SetFailedHosts(nodes []string) { s.SetHosts(nodes, nil) }
-
-// Situation returns all that decides about the responses for a service with these local instances. If the service needs
-// its failover datacenters, it waits for them as a query would, or until ctx ends.
-func (s *Server) Situation(ctx context.Context, service string, entries []*berth.HealthEntry) choice.Situation {
-	set := s.current()
-	b := &build{set: set, dc: set.dc, zones: &s.zones}
+// Situation returns all that decides about the responses for a service. It may wait for failover datacenters.
+func (z *zones) Situation(ctx context.Context, service string, entries []*berth.HealthEntry) choice.Situation {
+	set := z.current()
+	b := &build{set: set, dc: set.dc, zones: z}
 	for {
-		situation, pending := b.situation(s.zones.failovers.Of(strings.ToLower(service)), entries)
+		situation, pending := b.situation(z.failovers.Of(strings.ToLower(service)), entries)
 		if pending == nil || !pending.Wait(ctx) {
 			return situation
 		}
@@ -38,8 +32,8 @@ func (s *Server) Situation(ctx context.Context, service string, entries []*berth
 }
 
 // healthyElsewhere reports whether any of another datacenter's instances is healthy.
-func (s *Server) healthyElsewhere(entries []*berth.HealthEntry) bool {
-	return s.zones.checkRules().AnyHealthy(entries)
+func (z *zones) healthyElsewhere(entries []*berth.HealthEntry) bool {
+	return z.checkRules().AnyHealthy(entries)
 }
 
 // checkRules judge an instance by its checks alone.

@@ -24,7 +24,7 @@ import (
 // PrepareReload checks a new configuration and reads its hosts files. apply puts the configuration in force, except
 // for the listen addresses, View, Remote, Logger and limits; it reads resolv.conf again and empties the caches.
 func (s *Server) PrepareReload(cfg Config) (apply func(), err error) {
-	cfg.Logger, cfg.View = s.log, s.zones.view
+	cfg.Logger, cfg.View = s.log, s.view
 	if err := cfg.fill(); err != nil {
 		return nil, err
 	}
@@ -77,17 +77,13 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	for i := range cfg.Domains {
 		cfg.Domains[i].Servers = s.withoutSelf(cfg.Domains[i].Servers)
 	}
-	set := newSettings(c, static)
-	set.dnsmasqRoutes = dnsmasqRoutes{
-		groups:      cfg.Domains[len(c.Forward.Domains):],
-		hasDefaults: len(inherited) > 0,
-		noUpstreams: len(cfg.Upstreams) == 0 && cfg.ResolvConf == "",
-	}
-	set.site = newSite(&cfg, explicit, searchDomains(cfg.ResolvConf), s.links.inUse)
-	cfg.SiteGroups, cfg.SiteLinks = set.site.groups, set.site.links
-	set.manyRoutes = len(cfg.Domains) > 0 || set.site.hasOwnServers()
-	changed := s.forwarder.Configure(cfg, c.Cache)
-	s.zones.set.Store(set)
+	set := newSettings(&allOptions{
+		Datacenter: c.Datacenter, Node: c.NodeName, Self: c.AdvertiseAddr, Zone: zoneOptions(c.Zone), Static: static,
+		Forward: c.Forward, Routes: cfg, Explicit: explicit, Inherited: len(inherited) > 0,
+		Search: searchDomains(cfg.ResolvConf), Links: s.links.inUse,
+	})
+	changed := s.forwarder.Configure(set.routes, c.Cache)
+	s.zones.Configure(set)
 	s.setAccess(c)
 	return changed
 }
@@ -189,7 +185,7 @@ func (s *Server) filesChanged() {
 	static, err := s.loadStatic(cfg)
 	if s.hostsErr.Store(&err); err != nil {
 		s.log.Warn("reading hosts files failed, keeping the entries known", "err", err)
-		static = s.zones.set.Load().static
+		static = s.zones.current().static
 	}
 	if s.configure(cfg, static) {
 		s.log.Info("upstreams changed", "upstreams", s.forwarder.Upstreams())

@@ -20,7 +20,7 @@ func (s *Server) Findings() []problems.Finding {
 	}
 	return slices.Concat(
 		problems.KindReloadFailed.If(err),
-		problems.KindFailoverDenied.If(s.zones.failovers.Refusal()),
+		problems.KindFailoverDenied.If(s.zones.FailoverRefusal()),
 		problems.KindUpstreamsDown.If(s.upstreamsError()),
 		problems.KindDomainLoop.If(s.loopError()),
 	)
@@ -46,29 +46,14 @@ const loopReported = 15 * time.Minute
 
 // noteLoop leaves out the domains that 0.5.0 may have stored. A stray query must not make such a site fail `berth doctor`.
 func (s *Server) noteLoop(q *wire.Query, now time.Time) {
-	if q.Type == dns.TypeA && s.zones.hosts.needsProof("*."+dotted(q.Name())) && s.loopOf(q) != nil {
+	if q.Type == dns.TypeA && s.zones.needsProof(q) && s.zones.loopOf(q) != nil {
 		s.looped.Store(&loopedQuery{q.Clone(), now})
 	}
 }
 
 func (s *Server) loopError() error {
 	if last := s.looped.Load(); last != nil && time.Since(last.at) < loopReported {
-		return s.loopOf(last.q.Clone())
+		return s.zones.loopOf(last.q.Clone())
 	}
 	return nil
-}
-
-// loopOf describes the loop that q would run into now, if any.
-func (s *Server) loopOf(q *wire.Query) error {
-	set := s.zones.set.Load()
-	route := s.zones.planWithin(hostScope{}, set, q).route
-	if route == nil {
-		return nil
-	}
-	domain, upstreams := s.forwarder.DomainLoop(*route, q)
-	if domain == "" || s.zones.planWithin(hostScope{proposals: true}, set, q).host {
-		return nil
-	}
-	return fmt.Errorf("the upstream %s forwards %s back to this host, so %s has failed",
-		strings.Join(upstreams, ", "), domain, dotted(q.Name()))
 }

@@ -70,7 +70,7 @@ func FuzzFiles(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		list, _ := parseHosts(data)
-		newStatic(&StaticConfig{Expand: "lan"}, list)
+		newStatic(&staticOptions{Expand: "lan"}, list)
 		for _, ap := range nameservers(data) {
 			e, err := forward.ParseEndpoint(ap)
 			if err != nil || e.AddrPort.String() != ap || strings.ContainsFunc(ap, unicode.IsControl) {

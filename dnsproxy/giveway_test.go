@@ -87,7 +87,7 @@ func TestGiveWay_ADomainLoopIsNoProblemAQuarterHourAfterItsLastFailure(t *testin
 	cfg.Forward = forward.Config{Upstreams: []string{router.Addr}, Policy: forward.PolicySequential, Timeout: time.Minute}
 	testutil.NoError(t, d.Reload(cfg))
 	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
-		if d.loopOf(wire.NewQuery(newDomain("my.test").wire, dns.TypeA)) == nil {
+		if d.zones.loopOf(wire.NewQuery(newDomain("my.test").wire, dns.TypeA)) == nil {
 			return errors.New("the loop is not known")
 		}
 		return nil

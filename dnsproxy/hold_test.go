@@ -95,7 +95,7 @@ func (s skewed) Now() time.Time { return time.Now().Add(s.by) }
 
 func TestHold_CountsOnTheLeadersClock(t *testing.T) {
 	const by = -24 * time.Hour
-	b := &build{set: &settings{}, zones: &zones{view: func() View { return skewed{newCatalog(), by} }}}
+	b := &build{set: &settings{}, zones: &zones{view: func() catalogView { return skewed{newCatalog(), by} }}}
 	b.set.zone.HoldLastHealthy = time.Hour
 	for since, want := range map[time.Duration]choice.Health{-by: choice.Held, -by + 2*time.Hour: choice.Unhealthy} {
 		e := &berth.HealthEntry{}

@@ -292,11 +292,11 @@ func TestServer_BadPacketsAreNotLogged(t *testing.T) {
 func TestServer_PanicIsOneFailure(t *testing.T) {
 	c := sample()
 	h := newHandler(t, c, "web.service.consul.", dns.TypeA, true)
-	h.s.zones.view = func() View { panic("catalog is broken") }
+	h.s.view = func() View { panic("catalog is broken") }
 	reply := h.once()
 	testutil.Equal(t, int(reply[3]&0xf), dns.RcodeServerFailure)
 	testutil.Equal(t, h.c.panics.Load(), uint64(1))
-	h.s.zones.view = c.view
+	h.s.view = c.view
 	testutil.Equal(t, int(h.once()[3]&0xf), dns.RcodeSuccess)
 }
 

@@ -22,12 +22,6 @@ const (
 	maxHostsFiles = 10_000
 )
 
-// hostsEntry is one line of a hosts file.
-type hostsEntry struct {
-	ip    netip.Addr
-	names []string
-}
-
 // parseHosts reads lines of an address and its names, and counts entries that are not of that form.
 func parseHosts(data []byte) (out []hostsEntry, bad int) {
 	for len(data) > 0 {
@@ -138,4 +132,27 @@ func (s *Server) readHosts(paths []string) ([]hostsEntry, error) {
 		all = append(all, list...)
 	}
 	return all, nil
+}
+
+// loadStatic reads the hosts files, and builds the static data of berth's and dnsmasq's options.
+func (s *Server) loadStatic(c *Config) (*staticData, error) {
+	hosts, err := s.readHosts(c.Static.HostsFiles)
+	if err != nil {
+		return nil, err
+	}
+	own := &c.Static
+	records := staticOptions{
+		Hosts: own.Hosts, Addresses: own.Addresses, CNAMEs: own.CNAMEs, PTRs: own.PTRs, TXTs: own.TXTs, Expand: own.Expand, TTL: own.TTL,
+	}
+	for _, srv := range own.SRVs {
+		records.SRVs = append(records.SRVs, staticSRV(srv))
+	}
+	static := newStatic(&records, hosts)
+	if c.Dnsmasq != nil {
+		if hosts, err = s.readHosts(c.Dnsmasq.HostsFiles); err != nil {
+			return nil, err
+		}
+		static.addDnsmasq(c.Dnsmasq, hosts)
+	}
+	return static, nil
 }

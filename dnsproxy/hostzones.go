@@ -51,7 +51,7 @@ func lastTwo(name []byte, labels int) []byte {
 const spareZones = 256
 
 // changed adds the zones of new names. Zones without names stay until the set has doubled, or the whole catalog changes.
-func (h *hostZones) changed(changes []berth.Change, view func() View, remoteHosts func() map[string]string, rules choice.Rules) {
+func (h *hostZones) changed(changes []berth.Change, view func() catalogView, remoteHosts func() map[string]string, rules choice.Rules) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	zones := map[string]bool{}
@@ -98,7 +98,7 @@ func (h *hostZones) changed(changes []berth.Change, view func() View, remoteHost
 }
 
 // note records who claims a name now. A name that a proxy has failed to serve ends with its last claim.
-func (h *hostZones) note(v View, name string, rules choice.Rules) {
+func (h *hostZones) note(v catalogView, name string, rules choice.Rules) {
 	claim, services := h.recent.Claim(name), v.Named(name)
 	own := holders(v.Service(strings.TrimSuffix(name, ".")), name)
 	if len(services) > 0 {

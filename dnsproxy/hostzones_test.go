@@ -19,7 +19,7 @@ func TestHostZones_DropZonesWithoutNames(t *testing.T) {
 	}
 	for i := range 1000 {
 		name := fmt.Sprintf("app%d.lan.", i)
-		zones.changed([]berth.Change{{Host: name}}, func() View { return nil }, remote, choice.Rules{})
+		zones.changed([]berth.Change{{Host: name}}, func() catalogView { return nil }, remote, choice.Rules{})
 		testutil.Equal(t, has(name) && has("app0.lan."), true)
 	}
 	testutil.Equal(t, has("app1.lan."), false)

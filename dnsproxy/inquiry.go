@@ -2,6 +2,8 @@ package dnsproxy
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"berth/dnsproxy/forward"
@@ -105,3 +107,21 @@ func (in *inquiry) ask(ctx context.Context) {
 }
 
 func isFailure(reply []byte) bool { return reply[3]&0xf == dns.RcodeServerFailure }
+
+// needsProof reports whether the name of q is in an added domain that takes names only by a proof.
+func (z *zones) needsProof(q *wire.Query) bool { return z.hosts.needsProof("*." + dotted(q.Name())) }
+
+// loopOf describes the loop that q would run into now, if any.
+func (z *zones) loopOf(q *wire.Query) error {
+	set := z.set.Load()
+	route := z.planWithin(hostScope{}, set, q).route
+	if route == nil {
+		return nil
+	}
+	domain, upstreams := z.forwarder.DomainLoop(*route, q)
+	if domain == "" || z.planWithin(hostScope{proposals: true}, set, q).host {
+		return nil
+	}
+	return fmt.Errorf("the upstream %s forwards %s back to this host, so %s has failed",
+		strings.Join(upstreams, ", "), domain, dotted(q.Name()))
+}

@@ -15,29 +15,9 @@ func (s *Server) Lookups() *lookups.Table { return &s.lookups }
 
 // markLookup works out what a new response means for the table, so that a cached one need not. a may be nil.
 func (s *Server) markLookup(q *wire.Query, a *response.Response) {
-	if a == nil || !s.lookups.On() {
-		return
+	if a != nil && s.lookups.On() {
+		s.zones.markLookup(q, a)
 	}
-	var subject lookups.Subject
-	if label := s.plainService(q, a); label != nil {
-		subject = lookups.Subject{Services: []string{string(label)}, Exists: true}
-	} else if other, ok := s.subject(q, a); ok {
-		subject = other
-	} else {
-		return
-	}
-	result := lookups.NoData
-	switch {
-	case a.Rcode == dns.RcodeServerFailure:
-		result = lookups.Failed
-	case a.Count() > 0:
-		result = lookups.Answered
-	case !subject.Exists:
-		result = lookups.NotFound
-	case a.Empty || a.Rcode == dns.RcodeNameError:
-		result = lookups.Down
-	}
-	a.Lookup = subject.Mark(result)
 }
 
 // records leaves out berth's own queries.
@@ -51,7 +31,7 @@ func (s *Server) noteLookup(q *wire.Query, a *response.Response, now time.Time, 
 	case !s.records(q, c):
 	case a.Lookup.Result != 0:
 		s.lookups.Note(q.Src.Addr().Unmap(), q.Name(), a.Lookup, now, func() lookups.Subject {
-			subject, _ := s.subject(q, a)
+			subject, _ := s.zones.subject(q, a)
 			return subject
 		})
 	case a.Count() > 0:

@@ -16,10 +16,34 @@ import (
 	"github.com/miekg/dns"
 )
 
+// markLookup sets the mark of a new response, by which the table of lookups counts its queries.
+func (z *zones) markLookup(q *wire.Query, a *response.Response) {
+	var subject lookups.Subject
+	if label := z.plainService(q, a); label != nil {
+		subject = lookups.Subject{Services: []string{string(label)}, Exists: true}
+	} else if other, ok := z.subject(q, a); ok {
+		subject = other
+	} else {
+		return
+	}
+	result := lookups.NoData
+	switch {
+	case a.Rcode == dns.RcodeServerFailure:
+		result = lookups.Failed
+	case a.Count() > 0:
+		result = lookups.Answered
+	case !subject.Exists:
+		result = lookups.NotFound
+	case a.Empty || a.Rcode == dns.RcodeNameError:
+		result = lookups.Down
+	}
+	a.Lookup = subject.Mark(result)
+}
+
 // subject returns the services that the response a is about; false: the name is of another kind. A name that may be a
 // foreign one with a search domain, such as api.github.com.short.consul, has no services.
-func (s *Server) subject(q *wire.Query, a *response.Response) (_ lookups.Subject, ok bool) {
-	set := s.zones.set.Load()
+func (z *zones) subject(q *wire.Query, a *response.Response) (_ lookups.Subject, ok bool) {
+	set := z.set.Load()
 	zone, at := zoneOf(set.suffixes, q.Name())
 	found := a.Rcode == dns.RcodeSuccess || a.Empty
 	switch {
@@ -30,13 +54,13 @@ func (s *Server) subject(q *wire.Query, a *response.Response) (_ lookups.Subject
 	}
 	if target := aliasTarget(a); zone == nil && target != nil { // a static CNAME, such as www.lan
 		if zone, at := zoneOf(set.suffixes, target); zone != nil {
-			subject, ok := s.subjectInDomain(set, wire.SplitName(target[:at]), a.Count() > 1)
+			subject, ok := z.subjectInDomain(set, wire.SplitName(target[:at]), a.Count() > 1)
 			if ok && subject.Exists {
 				return subject, true
 			}
 		}
 	}
-	if zone == nil && q.Labels != 1 && !s.zones.hosts.have(q) {
+	if zone == nil && q.Labels != 1 && !z.hosts.have(q) {
 		return lookups.Subject{}, false
 	}
 	if tree, _ := set.static.trees.find(q.Name()); tree != nil || set.static.find(q.Name()) != nil {
@@ -48,18 +72,18 @@ func (s *Server) subject(q *wire.Query, a *response.Response) (_ lookups.Subject
 		if secondTry && a.Count() == 0 { // the full name has had the same response, or is asked next
 			return lookups.Subject{}, false
 		}
-		return s.subjectInDomain(set, labels, found)
+		return z.subjectInDomain(set, labels, found)
 	case q.Labels == 1:
-		return s.subjectOfLabel(set, wire.SplitName(q.Name())[0], found)
+		return z.subjectOfLabel(set, wire.SplitName(q.Name())[0], found)
 	}
-	return s.subjectOfHost(wire.SplitName(q.Name()), found)
+	return z.subjectOfHost(wire.SplitName(q.Name()), found)
 }
 
 // plainService is a shortcut for subject that spares the most common names a second parse and catalog read. It returns
 // web if a has records of web.service or web.short from that very service, and otherwise nil.
-func (s *Server) plainService(q *wire.Query, a *response.Response) []byte {
+func (z *zones) plainService(q *wire.Query, a *response.Response) []byte {
 	name := q.Name()
-	zone, at := zoneOf(s.zones.set.Load().suffixes, name)
+	zone, at := zoneOf(z.set.Load().suffixes, name)
 	if !a.Own || a.Count() == 0 || zone == nil || at == 0 {
 		return nil
 	}
@@ -97,7 +121,7 @@ func aliasTarget(a *response.Response) []byte {
 
 // subjectInDomain takes the labels left of the domain. proven says that the response shows the name to exist, which
 // the replica cannot tell for another datacenter or after a failover.
-func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (subject lookups.Subject, ok bool) {
+func (z *zones) subjectInDomain(set *settings, labels []string, proven bool) (subject lookups.Subject, ok bool) {
 	n := parseCatalogName(labels)
 	prefix, short := searchPrefix(labels)
 	if short {
@@ -109,7 +133,7 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 	switch n.kind {
 	case kindService, kindContainer, kindProject:
 	case kindQuery:
-		n, subject.Query = catalogName{kind: kindService, name: s.queries.service(subject.Datacenter, n.name)}, true
+		n, subject.Query = catalogName{kind: kindService, name: z.queries.service(subject.Datacenter, n.name)}, true
 	default:
 		return subject, false
 	}
@@ -119,7 +143,7 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 	proven = proven && !n.open // such a name is NODATA in any case
 	clean := strings.ReplaceAll(n.name, "_", "-")
 	var entries []*berth.HealthEntry
-	if v := s.zones.view(); v != nil && subject.Datacenter == "" && n.name != "" {
+	if v := z.view(); v != nil && subject.Datacenter == "" && n.name != "" {
 		if entries = n.exactRows(v).instances; len(entries) == 0 {
 			entries = n.otherRows(v).instances
 		}
@@ -131,7 +155,7 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 		}
 		subject.Services, subject.Exists = serviceNames(entries), true
 	case n.kind != kindService || n.name == "":
-	case subject.Datacenter == "" && (proven || n.tag == "") && s.zones.failovers.Of(clean) != nil:
+	case subject.Datacenter == "" && (proven || n.tag == "") && z.failovers.Of(clean) != nil:
 		subject.Services, subject.Exists = []string{clean}, true
 	case proven || n.tag == "" && !n.open && !set.exclude[n.name]:
 		subject.Services, subject.Exists, subject.Short = []string{strings.ToLower(n.name)}, proven, short
@@ -140,27 +164,27 @@ func (s *Server) subjectInDomain(set *settings, labels []string, proven bool) (s
 }
 
 // subjectOfLabel follows the order of zones.short: service, node, container.
-func (s *Server) subjectOfLabel(set *settings, label string, found bool) (lookups.Subject, bool) {
-	v := s.zones.view()
+func (z *zones) subjectOfLabel(set *settings, label string, found bool) (lookups.Subject, bool) {
+	v := z.view()
 	if v == nil || set.zone.NoShortNames || set.exclude[label] {
 		return lookups.Subject{}, false
 	}
-	subject, ok := s.subjectInDomain(set, []string{label, berth.SearchLabel}, false)
+	subject, ok := z.subjectInDomain(set, []string{label, berth.SearchLabel}, false)
 	if !ok || subject.Exists {
 		return subject, ok
 	}
 	if _, isNode := v.Node(label); isNode {
 		return subject, false
 	}
-	if container, _ := s.subjectInDomain(set, []string{label, "container"}, false); container.Exists {
+	if container, _ := z.subjectInDomain(set, []string{label, "container"}, false); container.Exists {
 		return container, true
 	}
 	return subject, !found
 }
 
 // subjectOfHost follows the order of zones.host: the longest name wins.
-func (s *Server) subjectOfHost(labels []string, found bool) (lookups.Subject, bool) {
-	v := s.zones.view()
+func (z *zones) subjectOfHost(labels []string, found bool) (lookups.Subject, bool) {
+	v := z.view()
 	_, labels = cutSRVService(labels)
 	for i := 0; found && v != nil && i < len(labels); i++ {
 		name := strings.Join(labels[i:], ".") + "."
@@ -178,7 +202,7 @@ func (s *Server) subjectOfHost(labels []string, found bool) (lookups.Subject, bo
 	for name := range nameAndWildcards(labels) { // it is only proposed, or has failed over
 		service := strings.TrimSuffix(name, ".")
 		if !fromLabels(v, name, service) {
-			service = (&build{zones: &s.zones}).remoteClaimant(name)
+			service = (&build{zones: z}).remoteClaimant(name)
 		}
 		if service != "" {
 			return lookups.Subject{Services: []string{service}, Exists: true}, true
@@ -200,7 +224,7 @@ func serviceNames(entries []*berth.HealthEntry) (names []string) {
 // queryServices remembers the services of the prepared queries that were executed last. Only the result names the
 // service of a template, or of another datacenter's query.
 type queryServices struct {
-	Remote
+	remoteCatalogs
 	dc    string
 	seed  maphash.Seed
 	slots [256]atomic.Pointer[queryService]
@@ -211,12 +235,12 @@ type queryService struct {
 	service string
 }
 
-// watch returns the Remote to use instead of cfg's.
-func (r *queryServices) watch(cfg *Config) Remote {
-	if cfg.Remote == nil {
+// watch returns what to use in place of remote. dc is this agent's datacenter.
+func (r *queryServices) watch(remote remoteCatalogs, dc string) remoteCatalogs {
+	if remote == nil {
 		return nil
 	}
-	r.Remote, r.dc, r.seed = cfg.Remote, strings.ToLower(cfg.Datacenter), maphash.MakeSeed()
+	r.remoteCatalogs, r.dc, r.seed = remote, strings.ToLower(dc), maphash.MakeSeed()
 	return r
 }
 
@@ -230,7 +254,7 @@ func (r *queryServices) slot(dc, name string) (*atomic.Pointer[queryService], ui
 
 // Query implements Remote.
 func (r *queryServices) Query(ctx context.Context, dc, name string, source netip.Addr) (*berth.QueryResult, error) {
-	result, err := r.Remote.Query(ctx, dc, name, source)
+	result, err := r.remoteCatalogs.Query(ctx, dc, name, source)
 	if result != nil && r.service(dc, name) != strings.ToLower(result.Service) {
 		slot, hash := r.slot(dc, name)
 		slot.Store(&queryService{hash, strings.ToLower(result.Service)})

@@ -1,10 +1,6 @@
 package dnsproxy
 
-import (
-	"strings"
-
-	"berth"
-)
+import "strings"
 
 // lastKnown is a View without a catalog that may have a list of the services that there were.
 type lastKnown interface {
@@ -27,15 +23,8 @@ func (z *zones) hasCatalog() bool {
 	return v != nil && v.Synced()
 }
 
-// recallHosts makes the complete names of a lastKnown view known, since no change of the catalog will.
-func (z *zones) recallHosts() {
-	if _, ok := z.view().(lastKnown); ok {
-		z.hosts.changed([]berth.Change{{All: true}}, z.view, z.failovers.Hosts, z.checkRules())
-	}
-}
-
 // hadHost reports whether a view without a catalog lists a complete name, or a wildcard above it.
-func hadHost(v View, labels []string) bool {
+func hadHost(v catalogView, labels []string) bool {
 	name := strings.Join(labels, ".") + "."
 	for host := range v.Hosts() {
 		if domain, wildcard := strings.CutPrefix(host, "*"); name == host || wildcard && strings.HasSuffix(name, domain) {

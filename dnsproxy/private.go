@@ -39,23 +39,6 @@ func (p plan) orElse(catalog plan) plan {
 	return p
 }
 
-// orFallback replaces an upstream's failure by the local answer, if the plan has one. It replaces
-// NXDOMAIN too, which clients would cache for long although a service may get the name at any time,
-// and NODATA if the local answer has records.
-func (s *Server) orFallback(q *wire.Query, p *plan, reply, out []byte) []byte {
-	rcode := reply[3] & 0xf
-	hasData := wire.Get16(reply, answerCount) > 0 || wire.Get16(reply, 2)&wire.FlagTC != 0
-	if p.fallback == nil || rcode == dns.RcodeSuccess && (hasData || p.fallback.Count() == 0) {
-		return reply
-	}
-	now := time.Now()
-	if rcode == dns.RcodeNameError { // routers send no SOA, without which the forwarder keeps nothing
-		s.answers.Keep(q, p.fallback, now)
-	}
-	reply, _ = p.fallback.Write(q, out[:0], uint32(now.Unix()))
-	return reply
-}
-
 // mayJoinCatalog reports whether a service may have got the name since it was forwarded. The
 // catalog then comes before the forwarder's cache.
 func mayJoinCatalog(q *wire.Query) bool {

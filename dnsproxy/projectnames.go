@@ -11,8 +11,8 @@ import (
 // meansOwnProject reports whether a container asks for a name of its Compose project, bare or with the search domain.
 // Docker forwards such a query while the project's container is not running, and the catalog's service of that name is
 // then another application's.
-func (s *Server) meansOwnProject(set *settings, q *wire.Query) bool {
-	if s.projectOf == nil || q.Loopback {
+func (z *zones) meansOwnProject(set *settings, q *wire.Query) bool {
+	if z.projectOf == nil || q.Loopback {
 		return false
 	}
 	name := q.Name()
@@ -21,12 +21,12 @@ func (s *Server) meansOwnProject(set *settings, q *wire.Query) bool {
 		if name, short = cutSearchLabel(name[:at]); !short {
 			return false
 		}
-	} else if q.Labels != 1 && !s.zones.hosts.have(q) {
+	} else if q.Labels != 1 && !z.hosts.have(q) {
 		return false
 	}
 	text := strings.TrimSuffix(wire.NameText(name), ".")
-	project, byDocker := s.projectOf(q.Src.Addr(), text)
-	return project != "" && !(q.Labels == 1 && s.zones.servedByProject(set, text, project, byDocker))
+	project, byDocker := z.projectOf(q.Src.Addr(), text)
+	return project != "" && !(q.Labels == 1 && z.servedByProject(set, text, project, byDocker))
 }
 
 // servedByProject reports whether the catalog's name is the project's own as well: one of its containers on this host
@@ -43,10 +43,9 @@ func (z *zones) servedByProject(set *settings, name, project string, byDocker bo
 	})
 }
 
-// OtherService returns the service to which a short name leads, or "" if there is none or a Compose project of this
-// name has an instance of it. Both names are in lower case.
-func (s *Server) OtherService(name, project string) string {
-	entries := s.zones.byShortName(name)
+// OtherService returns the service to which a short name leads, unless the Compose project has an instance of it.
+func (z *zones) OtherService(name, project string) string {
+	entries := z.byShortName(name)
 	own := func(e *berth.HealthEntry) bool { return inProject(e, project) }
 	if len(entries) == 0 || slices.ContainsFunc(entries, own) {
 		return ""

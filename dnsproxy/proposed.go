@@ -19,7 +19,7 @@ func proposes(e *berth.HealthEntry) bool { return proxied.Proposes(e.Service.Met
 
 // disproved reports whether the proposals of a complete name end its reservation: the place of its last claim has failed to
 // serve it, or a proxy serves it in a way that an upstream's address may lead to. Any other failure changes nothing.
-func (h *hostZones) disproved(v View, name string) bool {
+func (h *hostZones) disproved(v catalogView, name string) bool {
 	last := h.recent.Claim(name).Place
 	return slices.ContainsFunc(v.Service(strings.TrimSuffix(name, ".")), func(e *berth.HealthEntry) bool {
 		proof := proxied.ProofOf(e.Service.Meta)
@@ -33,7 +33,7 @@ func placeOf(e *berth.HealthEntry) string {
 }
 
 // fromProposals answers with the instances that propose a name, or else the nearest wildcard.
-func (b *build) fromProposals(v View, labels []string, srv srvService) (plan, bool) {
+func (b *build) fromProposals(v catalogView, labels []string, srv srvService) (plan, bool) {
 	for name := range nameAndWildcards(labels) {
 		if !b.zones.hosts.readsLabels(name) {
 			break
@@ -127,24 +127,23 @@ func (in *inquiry) fromAnAgent(q *wire.Query) bool {
 	return own
 }
 
-// ServedElsewhere reports whether another service claims a host name, or whether the name has an address without the
-// proxy labels that have it. For a wildcard it looks up a name below. It blocks, and fails if the upstreams do.
-func (s *Server) ServedElsewhere(ctx context.Context, name string) (bool, error) {
+// ServedElsewhere reports whether a host name has an address without its proxy labels. It blocks.
+func (z *zones) ServedElsewhere(ctx context.Context, name string) (bool, error) {
 	name = dns.CanonicalName(name)
 	packed, ok := wire.PackName(proxied.Sample(name))
 	if !ok || name == "." {
 		return false, berth.Invalid(fmt.Sprintf("%q is no host name", name))
 	}
-	if !s.zones.hasCatalog() {
+	if !z.hasCatalog() {
 		return false, errors.New("DNS has no catalog yet")
 	}
 	q := wire.NewQuery(packed, dns.TypeA)
 	q.Loopback, q.OnHost = true, true
-	in := &inquiry{zones: &s.zones, set: s.current(), client: q, except: name, replies: map[string][]byte{}}
+	in := &inquiry{zones: z, set: z.current(), client: q, except: name, replies: map[string][]byte{}}
 	b := &build{set: in.set, zones: in.zones, scope: hostScope{except: name}}
 	for ctx.Err() == nil {
 		in.lacking, in.targets = nil, 0
-		claimed := b.claimant(s.zones.view(), name) != "" || in.within(b.scope, q).host
+		claimed := b.claimant(z.view(), name) != "" || in.within(b.scope, q).host
 		found, unsure := in.findAddress(b.scope, q)
 		found = found && !in.fromAnAgent(q)
 		switch {

@@ -56,8 +56,8 @@ type remoteName struct {
 // remotes keeps the last rows of other datacenters, so that names in use are answered at once, and also while the
 // datacenter is unreachable.
 type remotes struct {
-	ask   Remote        // nil: there are no other datacenters
-	asked chan struct{} // gets a value with each new name
+	ask   remoteCatalogs // nil: there are no other datacenters
+	asked chan struct{}  // gets a value with each new name
 
 	mu sync.Mutex // guards m; taken before the mu of a name
 	m  map[remoteKey]*remoteName

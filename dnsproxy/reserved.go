@@ -59,14 +59,13 @@ func (z *zones) reserves(name string) bool {
 }
 
 // ReservedHosts returns the containers' host names that are not forwarded, even if they have no instance now.
-func (s *Server) ReservedHosts() []string {
-	return matching(s.zones.hosts.recent.All(), s.zones.reserves)
+func (z *zones) ReservedHosts() []string {
+	return matching(z.hosts.recent.All(), z.reserves)
 }
 
-// TakenHosts returns the next server's Config.FormerHosts and Config.FormerLabelHosts. Live names come first, for resolved's routes.
-func (s *Server) TakenHosts() (all, fromLabels []string) {
-	z := &s.zones
-	b := &build{set: s.current(), zones: z}
+// TakenHosts returns the host names that a successor must not forward, the live ones first, and those from proxy labels.
+func (z *zones) TakenHosts() (all, fromLabels []string) {
+	b := &build{set: z.current(), zones: z}
 	isLabel := b.remoteClaims()
 	gone := map[string]bool{}
 	for _, name := range z.hosts.recent.All() {
@@ -84,7 +83,7 @@ func (s *Server) TakenHosts() (all, fromLabels []string) {
 
 // claimant returns the service that has a complete name in this datacenter, or "". It leaves out the claims that a change
 // of the domains has ended, since a dead host cannot withdraw them.
-func (b *build) claimant(v View, name string) string {
+func (b *build) claimant(v catalogView, name string) string {
 	for _, service := range v.Named(name) {
 		service = strings.ToLower(service)
 		if fromLabels(v, name, service) {
@@ -105,7 +104,7 @@ func (b *build) takesLabel(name string) bool {
 func isProxied(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) }
 
 // fromLabels reports whether a service stands for a complete name in proxy labels.
-func fromLabels(v View, name, service string) bool {
+func fromLabels(v catalogView, name, service string) bool {
 	return service == strings.TrimSuffix(name, ".") && slices.ContainsFunc(v.Service(service), isProxied)
 }
 

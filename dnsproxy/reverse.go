@@ -96,7 +96,7 @@ func (z *zones) privateReverse(b *build, q *wire.Query) (plan, bool) {
 }
 
 // pointers is at most maxPointers names of an address, nodes first; nil if there is none.
-func (b *build) pointers(v View, ip netip.Addr) *response.Response {
+func (b *build) pointers(v catalogView, ip netip.Addr) *response.Response {
 	a := b.answer()
 	for _, n := range v.Addr(ip) {
 		prefix := n.Node + ".node"

@@ -9,15 +9,12 @@ import (
 	"net"
 	"net/netip"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"berth"
 	"berth/dnsproxy/forward"
-	"berth/dnsproxy/internal/failoverdc"
-	"berth/dnsproxy/internal/recent"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
@@ -32,19 +29,16 @@ import (
 // Server answers DNS on the addresses of its Config.
 type Server struct {
 	log       *slog.Logger
-	zones     zones
+	zones     *zones
+	view      func() View
 	answers   response.Table
 	forwarder *forward.Forwarder
 	stats     stats
 	inProcess *counters // of Resolve
 	queryLog  queryLog
 	lookups   lookups.Table
-	queries   queryServices
 	networks  func(netip.Addr) string // see Config.Networks
-
-	bridges   func() *berth.Bridges                   // see Config.Bridges
-	projectOf func(netip.Addr, string) (string, bool) // see Config.ProjectOf
-	ownLinks  []ownLink                               // see Config.Links
+	ownLinks  []ownLink               // see Config.Links
 
 	listeners listeners
 	tcpTimes  tcpTimes
@@ -70,8 +64,7 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.fill(); err != nil {
 		return nil, err
 	}
-	s := &Server{log: cfg.Logger, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
-	s.bridges, s.projectOf = cfg.Bridges, cfg.ProjectOf
+	s := &Server{log: cfg.Logger, view: cfg.View, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
 	for _, link := range cfg.Links {
 		s.ownLinks = append(s.ownLinks, ownLink{link, link.String()})
 	}
@@ -89,34 +82,28 @@ func New(cfg Config) (*Server, error) {
 	s.conns.init(cfg.Limits)
 	s.queryLog.init(&cfg)
 	s.lookups.Switch(!cfg.NoLookups, time.Now())
-	cfg.Remote = s.queries.watch(&cfg)
 	s.filesRead = s.sourcesStamp() // before they are read
 	static, err := s.loadStatic(&cfg)
 	if err != nil {
 		return nil, fmt.Errorf("dns hosts files: %w", err)
 	}
 	s.forwarder, err = forward.New(forward.Options{
-		Log: s.log, Cache: cfg.Cache, Concurrent: cfg.Limits.Concurrent, Waiters: cfg.Limits.Waiters, Route: s.zones.route,
+		Log: s.log, Cache: cfg.Cache, Concurrent: cfg.Limits.Concurrent, Waiters: cfg.Limits.Waiters,
+		Route: func(q *wire.Query) (forward.Route, bool) { return s.zones.route(q) },
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.zones.log, s.zones.view, s.zones.forwarder = s.log, cfg.View, s.forwarder
-	s.zones.hosts.hostDomains = hostDomains{source: cfg.Domains, known: cfg.DomainsKnown, allowed: cfg.AllowHosts}
-	s.zones.hosts.readDomains(s.forwarder)
-	for _, name := range cfg.FormerHosts { // their services are not known
-		s.zones.hosts.recent.Hold(name, recent.Claim{Service: name, Label: slices.Contains(cfg.FormerLabelHosts, name)})
-	}
-	s.zones.remotes = remotes{ask: cfg.Remote, asked: make(chan struct{}, 1), m: map[remoteKey]*remoteName{}}
-	s.zones.failovers = failoverdc.New(failoverdc.Config{
-		Remote: cfg.Remote, Wanted: cfg.Failovers, Healthy: s.healthyElsewhere,
-		Renamed: func() { s.CatalogChanged([]berth.Change{{All: true}}) },
+	s.zones = newResolver(resolverConfig{
+		Logger: s.log, Datacenter: cfg.Datacenter, View: func() catalogView { return s.view() }, Remote: cfg.Remote,
+		Forwarder: s.forwarder, Failovers: cfg.Failovers, Renamed: func() { s.CatalogChanged([]berth.Change{{All: true}}) },
+		Domains: cfg.Domains, DomainsKnown: cfg.DomainsKnown, AllowHosts: cfg.AllowHosts, FormerHosts: cfg.FormerHosts,
+		FormerLabelHosts: cfg.FormerLabelHosts, Bridges: cfg.Bridges, ProjectOf: cfg.ProjectOf,
 	})
 	if err := s.listeners.listen(cfg.Addrs, cfg.OptionalAddrs); err != nil {
 		return nil, err
 	}
 	s.configure(&cfg, static)
-	s.zones.recallHosts()
 	return s, nil
 }
 
@@ -144,8 +131,7 @@ func (s *Server) Run(ctx context.Context) error {
 	g.Go(func() error { return s.forwarder.Run(gctx) })
 	g.Go(func() error { return s.watchFiles(gctx) })
 	g.Go(func() error { return s.followBridges(gctx) })
-	g.Go(func() error { return s.zones.remotes.run(gctx) })
-	g.Go(func() error { return s.zones.failovers.Run(gctx) })
+	g.Go(func() error { return s.zones.Run(gctx) })
 	g.Go(func() error { return s.queryLog.run(gctx) })
 	for _, b := range s.listeners.list() {
 		s.serve(gctx, g, b)
@@ -195,20 +181,6 @@ func (s *Server) serve(ctx context.Context, g *errgroup.Group, b *socket.Binding
 	}
 }
 
-// CatalogChanged makes answers from the changed services and nodes stale; the next question builds them again from a
-// View. It never blocks.
-func (s *Server) CatalogChanged(changes []berth.Change) {
-	if slices.ContainsFunc(changes, func(c berth.Change) bool { return c.All || c.Domains }) {
-		s.zones.hosts.readDomains(s.forwarder)
-	}
-	s.zones.hosts.changed(changes, s.zones.view, s.zones.failovers.Hosts, s.zones.checkRules())
-	if s.zones.failovers.Update() {
-		s.zones.versions.Changed([]berth.Change{{All: true}})
-	}
-	s.zones.versions.Changed(changes)
-	s.lookups.CatalogChanged(changes)
-}
-
 // Purge drops the forwarded answers for a domain and all names below it, and counts them; "" is all names.
 func (s *Server) Purge(domain string) int {
 	name, ok := wire.PackName(domain)
@@ -230,7 +202,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 		c.dropped.Add(1)
 		return nil, nil
 	}
-	set, now := s.current(), time.Now()
+	set, now := s.zones.current(), time.Now()
 	q.Loopback, q.Networks = q.Src.Addr().IsLoopback() || q.Src.Addr() == hostdns.OwnAddr || q.Src.Addr() == hostdns.LinkAddr, ""
 	q.OnHost = q.Loopback || set.isOwn(q.Src.Addr())
 	if s.networks != nil && !q.Loopback {
@@ -254,7 +226,7 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 		c.trailing.Add(1)
 	}
 	q.SetHash()
-	q.OwnProject = s.meansOwnProject(set, q)
+	q.OwnProject = s.zones.meansOwnProject(set, q)
 	reply, from, later := s.local(q, set, out, now, c)
 	if later != nil {
 		return nil, later
@@ -392,3 +364,20 @@ func (s *Server) guard(q *wire.Query, out []byte, reply *[]byte, c *counters) {
 
 // closedErr tells whether an error only says that a socket was closed.
 func closedErr(err error) bool { return errors.Is(err, net.ErrClosed) }
+
+// orFallback replaces an upstream's failure by the local answer, if the plan has one. It replaces
+// NXDOMAIN too, which clients would cache for long although a service may get the name at any time,
+// and NODATA if the local answer has records.
+func (s *Server) orFallback(q *wire.Query, p *plan, reply, out []byte) []byte {
+	rcode := reply[3] & 0xf
+	hasData := wire.Get16(reply, answerCount) > 0 || wire.Get16(reply, 2)&wire.FlagTC != 0
+	if p.fallback == nil || rcode == dns.RcodeSuccess && (hasData || p.fallback.Count() == 0) {
+		return reply
+	}
+	now := time.Now()
+	if rcode == dns.RcodeNameError { // routers send no SOA, without which the forwarder keeps nothing
+		s.answers.Keep(q, p.fallback, now)
+	}
+	reply, _ = p.fallback.Write(q, out[:0], uint32(now.Unix()))
+	return reply
+}

@@ -222,7 +222,7 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 			return plan{answer: b.nodata()}
 		}
 		a := b.nxdomain()
-		if exists && b.set.zone.EmptyService == EmptyNODATA {
+		if exists && b.set.zone.EmptyService == emptyNODATA {
 			a = b.nodata()
 		}
 		a.Empty = exists
@@ -440,4 +440,15 @@ func (b *build) nodeMeta(entries []*berth.HealthEntry, ttl uint32) []response.Re
 		}
 	}
 	return out
+}
+
+// withholdByFamily decides for each address of a dual-stack instance: IPv4 ranges often overlap where IPv6 ranges do not.
+func (b *build) withholdByFamily(in *instance, s *berth.ServiceInstance) {
+	v4, v6 := b.asker.Withholds(s, in.v4.String()), b.asker.Withholds(s, in.v6.String())
+	switch {
+	case v4 != "" && v6 == "":
+		in.v4, in.way.Withheld = netip.Addr{}, ""
+	case v4 == "" && v6 != "":
+		in.v6, in.way.Withheld = netip.Addr{}, ""
+	}
 }

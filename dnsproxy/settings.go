@@ -4,8 +4,11 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
+	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolved"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 )
@@ -58,11 +61,52 @@ func (x zoneIndex[Z]) find(name []byte) (*Z, int) {
 	return nil, 0
 }
 
-// settings are a Config and the files it names, in the form that answers need. They are replaced as a whole; answers made
-// under old settings are stale.
+// The values of options that the sources compare.
+const (
+	emptyNODATA     = "nodata"
+	emptyLastKnown  = "last_known"
+	reverseFallback = "fallback"
+)
+
+// zoneOptions has the fields of dnsproxy.ZoneConfig, which describes them and converts to it.
+type zoneOptions struct {
+	Domain, AltDomain            string
+	MaxStale, NodeTTL            time.Duration
+	ServiceTTL                   map[string]time.Duration
+	NegTTL                       time.Duration
+	OnlyPassing                  bool
+	EmptyService                 string
+	HoldLastHealthy              time.Duration
+	Truncate                     string
+	ARecordLimit, UDPAnswerLimit int
+	NodeMetaTXT                  bool
+	SRVWeightScale               int
+	NoShortNames                 bool
+	ShortNamesExclude, Zones     []string
+	ReverseNames                 string
+}
+
+// allOptions are a configuration with its defaults, and what the files of the host add to it.
+type allOptions struct {
+	Datacenter, Node string
+	Self             netip.Addr // the advertised address
+	Zone             zoneOptions
+	Static           *staticData
+
+	Forward   forward.Config // as configured
+	Routes    forward.Config // the same with the upstreams of resolv.conf and dnsmasq, and without this server
+	Explicit  bool           // the operator has named the default upstreams
+	Inherited bool           // dnsmasq's files give default upstreams
+	Search    []string       // the host's search list
+	Links     []resolved.Link
+}
+
+// settings are Options in the form that the sources need. They are replaced as a whole, and responses that were made
+// under other settings are stale.
 type settings struct {
 	response.Settings
-	zone     ZoneConfig
+	zone     zoneOptions
+	routes   forward.Config // for the forwarder, with the site's groups
 	fwd      forward.Config
 	dc       string // lower case
 	node     string
@@ -94,15 +138,15 @@ func newDomain(text string) domain {
 	return domain{packed, text}
 }
 
-// newSettings prepares a Config that has its defaults.
-func newSettings(c *Config, static *staticData) *settings {
+// newSettings compiles options.
+func newSettings(c *allOptions) *settings {
 	s := &settings{
-		zone: c.Zone, fwd: c.Forward, dc: strings.ToLower(c.Datacenter), node: c.NodeName,
+		zone: c.Zone, fwd: c.Forward, dc: strings.ToLower(c.Datacenter), node: c.Node,
 		exclude: map[string]bool{}, exact: map[string]uint32{},
 		nodeTTL: wire.TTL(c.Zone.NodeTTL), negTTL: wire.TTL(c.Zone.NegTTL),
-		self: c.AdvertiseAddr.Unmap(), static: static,
+		self: c.Self.Unmap(), static: c.Static, routes: c.Routes,
 	}
-	s.Truncate, s.LastKnown, s.Loaded = c.Zone.Truncate, c.Zone.EmptyService == EmptyLastKnown, &s.Settings
+	s.Truncate, s.LastKnown, s.Loaded = c.Zone.Truncate, c.Zone.EmptyService == emptyLastKnown, &s.Settings
 	s.suffixes = append(s.suffixes, newDomain(c.Zone.Domain))
 	if c.Zone.AltDomain != "" {
 		s.suffixes = append(s.suffixes, newDomain(c.Zone.AltDomain))
@@ -128,8 +172,19 @@ func newSettings(c *Config, static *staticData) *settings {
 	}
 	slices.SortFunc(s.prefixes, func(a, b ttlRule) int { return len(b.prefix) - len(a.prefix) })
 	s.rules = newRules(&c.Forward)
+	s.dnsmasqRoutes = dnsmasqRoutes{
+		groups:      c.Routes.Domains[len(c.Forward.Domains):],
+		hasDefaults: c.Inherited,
+		noUpstreams: len(c.Routes.Upstreams) == 0 && c.Routes.ResolvConf == "",
+	}
+	s.site = newSite(&c.Routes, c.Explicit, c.Search, c.Links)
+	s.routes.SiteGroups, s.routes.SiteLinks = s.site.groups, s.site.links
+	s.manyRoutes = len(c.Routes.Domains) > 0 || s.site.hasOwnServers()
 	return s
 }
+
+// excludes reports whether short_names_exclude has a label, which is in lower case.
+func (s *settings) excludes(label string) bool { return s.exclude[label] }
 
 // serviceTTL is the configured TTL of a service: that of its name, else that of the longest prefix.
 func (s *settings) serviceTTL(name string) uint32 {
@@ -171,6 +226,14 @@ func (s *settings) forwardsNothing() bool { return s.dnsmasqRoutes.noUpstreams &
 
 // tooOld tells whether the replica has not heard from a leader for longer than answers may be old. Kept answers are built
 // again every maxAge, so clients see them for that much longer.
-func (s *settings) tooOld(v View) bool {
+func (s *settings) tooOld(v catalogView) bool {
 	return s.zone.MaxStale > 0 && v.Lag() > s.zone.MaxStale
+}
+
+// isOwn reports whether ip is the host's: the one that it advertises, or one on a Docker bridge.
+func (set *settings) isOwn(ip netip.Addr) bool {
+	if ip = ip.Unmap(); ip == set.self {
+		return true
+	}
+	return set.Bridges != nil && slices.ContainsFunc(set.Bridges.List, func(b berth.Bridge) bool { return b.Gateway == ip })
 }

@@ -14,12 +14,12 @@ import (
 // ShadowedDomains lists the host's search domains, outside the catalog's own. A program that asks
 // for the short name of a service no longer gets the same name in one of them.
 func (s *Server) ShadowedDomains(service string) (domains []string) {
-	set := s.zones.set.Load()
-	if set.exclude[strings.ToLower(service)] {
+	set := s.zones.current()
+	if set.excludes(strings.ToLower(service)) {
 		return nil
 	}
 	own := "." + strings.Trim(set.zone.Domain, ".")
-	for _, domain := range searchDomains(set.fwd.ResolvConf) {
+	for _, domain := range searchDomains(set.routes.ResolvConf) {
 		if domain = strings.Trim(domain, "."); domain != "" && !strings.HasSuffix("."+domain, own) {
 			domains = append(domains, domain)
 		}
@@ -30,9 +30,9 @@ func (s *Server) ShadowedDomains(service string) (domains []string) {
 // ShadowedMachine describes the machine to which a service's short name would lead without that service and without a
 // search domain, or returns "". It blocks.
 func (s *Server) ShadowedMachine(ctx context.Context, service string) string {
-	set, label := s.current(), strings.ToLower(service)
+	set, label := s.zones.current(), strings.ToLower(service)
 	packed, ok := wire.PackName(label)
-	if !ok || set.zone.NoShortNames || set.exclude[label] {
+	if !ok || set.zone.NoShortNames || set.excludes(label) {
 		return ""
 	}
 	// A name that does not resolve is not hidden, so errors do not matter.
@@ -46,7 +46,7 @@ func (s *Server) ShadowedMachine(ctx context.Context, service string) string {
 	q, reply := wire.NewQuery(packed, dns.TypeA), new(dns.Msg)
 	q.OwnProject, q.Limit = true, dns.MaxMsgSize // so the catalog does not answer
 	if route := s.zones.plan(set, q).route; route != nil {
-		_ = reply.Unpack(s.zones.forwarder.Reply(ctx, *route, q, nil))
+		_ = reply.Unpack(s.forwarder.Reply(ctx, *route, q, nil))
 	}
 	for _, record := range reply.Answer {
 		if a, ok := record.(*dns.A); ok && moved(a.A.String()) {

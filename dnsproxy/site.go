@@ -4,17 +4,13 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/resolved"
 	"berth/dnsproxy/wire"
-	hostrecord "berth/internal/host/hostdns/record"
 	"berth/internal/host/sockets"
-	"berth/internal/logs"
 	"berth/internal/netaddr"
 )
 
@@ -144,37 +140,6 @@ func onLAN(servers []string) []string {
 		contains := func(p netip.Prefix) bool { return p.Contains(ip) }
 		return err != nil || netaddr.IsPublic(ip) && !slices.ContainsFunc(nets, contains)
 	})
-}
-
-// hostLinks follows the links of systemd-resolved. Server.reload guards it.
-type hostLinks struct {
-	reader  resolved.Reader
-	tailnet tailnet
-	inUse   []resolved.Link
-	warn    logs.Every
-}
-
-// readLinks returns the links whose domains berth must route because it bypasses resolved or tailscaled.
-func (s *Server) readLinks(cfg *Config) []resolved.Link {
-	if !hostrecord.BypassesResolved(cfg.Forward.ResolvConf) {
-		return nil
-	}
-	links, err := s.links.reader.Links()
-	if err != nil && s.links.warn.Allow(time.Now(), time.Hour) {
-		s.log.Warn("reading the links of systemd-resolved failed; if that lasts, "+
-			"name the domains of VPNs in dns_config.upstreams", "err", err)
-	}
-	links = append(links, s.links.tailnet.links(cfg.Forward.ResolvConf)...)
-	for i := range links {
-		links[i].Servers = s.withoutSelf(links[i].Servers)
-	}
-	return slices.DeleteFunc(links, func(l resolved.Link) bool { return len(l.Servers) == 0 })
-}
-
-func (s *Server) linksChanged() bool {
-	s.reload.Lock()
-	defer s.reload.Unlock()
-	return !reflect.DeepEqual(s.readLinks(s.config.Load()), s.links.inUse)
 }
 
 // serversFor returns the servers of all links with a domain. A full-tunnel VPN has ".".

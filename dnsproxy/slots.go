@@ -117,7 +117,7 @@ func (s *Server) admit(q *wire.Query, p *plan, now time.Time, c *counters) *rese
 	if p.route != nil {
 		rule = p.route.Rule
 	}
-	own, ousted := s.slots.take(q, rule, s.zones.set.Load().manyRoutes, now)
+	own, ousted := s.slots.take(q, rule, s.zones.current().manyRoutes, now)
 	if own == nil || ousted != nil {
 		c.shed.Add(1)
 	}

@@ -5,12 +5,29 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
 )
+
+// staticOptions has the records of dnsproxy.StaticConfig, which describes them.
+type staticOptions struct {
+	Hosts, Addresses map[string][]netip.Addr
+	CNAMEs, PTRs     map[string]string
+	TXTs             map[string][]string
+	SRVs             []staticSRV
+	Expand           string
+	TTL              time.Duration
+}
+
+// staticSRV is a static SRV record.
+type staticSRV struct {
+	Name, Target           string
+	Port, Priority, Weight int
+}
 
 // staticData is the records of the configuration and of hosts files. It is replaced as a whole.
 type staticData struct {
@@ -26,7 +43,7 @@ type staticData struct {
 type staticName struct {
 	addrs []netip.Addr // sorted, so IPv4 comes first
 	cname string
-	srvs  []SRV
+	srvs  []staticSRV
 	txts  []string
 	ptr   string
 }
@@ -38,7 +55,7 @@ type staticTree struct {
 }
 
 // newStatic builds the tables from the configuration and the entries of hosts files.
-func newStatic(c *StaticConfig, hosts []hostsEntry) *staticData {
+func newStatic(c *staticOptions, hosts []hostsEntry) *staticData {
 	d := &staticData{names: map[string]*staticName{}, above: map[string]bool{}, reverse: map[netip.Addr][]string{}, ttl: wire.TTL(c.TTL)}
 	for name, addrs := range c.Hosts {
 		for _, ip := range addrs {
@@ -213,4 +230,10 @@ func (d *staticData) nameAnswer(b *build, n *staticName) (plan, bool) {
 		a.Records = append(a.Records, response.Record{Body: response.NameBody(dns.TypePTR, d.ttl, packed)})
 	}
 	return plan{answer: a}, len(a.Records) > 0
+}
+
+// hostsEntry is one line of a hosts file.
+type hostsEntry struct {
+	ip    netip.Addr
+	names []string
 }

@@ -134,7 +134,7 @@ func (s *Server) Stats() Stats {
 		st.add(c)
 	}
 	st.Truncated += st.Cut
-	if v := s.zones.view(); v != nil {
+	if v := s.view(); v != nil {
 		st.ReplicaLag, st.ReplicaSynced = v.Lag(), v.Synced()
 	}
 	return st

@@ -1,19 +1,16 @@
 package dnsproxy
 
 import (
-	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/failoverdc"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
-	"berth/internal/choice"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/hostdns"
 	"berth/internal/proxied"
@@ -21,21 +18,6 @@ import (
 
 	"github.com/miekg/dns"
 )
-
-// zones knows which names this host answers itself, and decides how each question is answered.
-type zones struct {
-	log       *slog.Logger
-	view      func() View
-	versions  response.Versions
-	remotes   remotes
-	failovers *failoverdc.Follower
-	failed    atomic.Pointer[choice.Hosts] // see Server.SetHosts
-	suspect   atomic.Pointer[choice.Hosts] // likewise
-	forwarder *forward.Forwarder           // for the targets of aliases
-	hosts     hostZones
-	pools     pools
-	set       atomic.Pointer[settings]
-}
 
 // plan is how a question will be answered. One of answer, remote, pending, cname and route is set.
 type plan struct {
@@ -143,7 +125,7 @@ func (z *zones) firstPlan(scope hostScope, set *settings, q *wire.Query) plan {
 	switch {
 	case !ok:
 		return z.byName(b, q, rule, ruleAt)
-	case set.zone.ReverseNames == ReverseFallback:
+	case set.zone.ReverseNames == reverseFallback:
 		return z.byName(b, q, rule, ruleAt).orElse(own)
 	}
 	return own
@@ -252,7 +234,7 @@ type rows struct {
 func (r rows) found() bool { return r.node != nil || len(r.instances) > 0 }
 
 // exactRows is what the local replica has for a service or node.
-func (n *catalogName) exactRows(v View) (r rows) {
+func (n *catalogName) exactRows(v catalogView) (r rows) {
 	switch n.kind {
 	case kindService:
 		r.instances = v.Service(n.name)
@@ -264,7 +246,7 @@ func (n *catalogName) exactRows(v View) (r rows) {
 
 // otherRows is what the local replica has for n if it has no exact rows. A service my_app is registered as my-app, because
 // not all programs accept names with an underscore.
-func (n *catalogName) otherRows(v View) rows {
+func (n *catalogName) otherRows(v catalogView) rows {
 	clean := strings.ReplaceAll(n.name, "_", "-")
 	switch n.kind {
 	case kindContainer:
@@ -279,7 +261,7 @@ func (n *catalogName) otherRows(v View) rows {
 }
 
 // serviceOrAlias returns the instances of a service, or else of the one with that alias.
-func serviceOrAlias(v View, name string) []*berth.HealthEntry {
+func serviceOrAlias(v catalogView, name string) []*berth.HealthEntry {
 	if entries := v.Service(name); len(entries) > 0 {
 		return entries
 	}
@@ -287,7 +269,7 @@ func serviceOrAlias(v View, name string) []*berth.HealthEntry {
 }
 
 // named is all instances that have a further name.
-func named(v View, name string) (out []*berth.HealthEntry) {
+func named(v catalogView, name string) (out []*berth.HealthEntry) {
 	for _, service := range v.Named(name) {
 		for _, e := range v.Service(service) {
 			if e.Service.HasDNSName(name) {
@@ -300,7 +282,7 @@ func named(v View, name string) (out []*berth.HealthEntry) {
 
 // ownPorts drops the instances that lead to a container's proxy. They stay only for the full name of a container that has
 // no others, by which `berth wait` finds it, and only while no other host has a better proof.
-func ownPorts(v View, all []*berth.HealthEntry, shortName bool) []*berth.HealthEntry {
+func ownPorts(v catalogView, all []*berth.HealthEntry, shortName bool) []*berth.HealthEntry {
 	own := slices.DeleteFunc(slices.Clone(all), func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
 	if len(own) > 0 || shortName {
 		return own
@@ -325,7 +307,7 @@ func (b *build) fromRows(n *catalogName, r rows) plan {
 }
 
 // apexAnswer is for the catalog's domain itself.
-func (b *build) apexAnswer(v View) *response.Response {
+func (b *build) apexAnswer(v catalogView) *response.Response {
 	a := b.answer()
 	switch b.qtype {
 	case dns.TypeSOA:
@@ -341,7 +323,7 @@ func (b *build) apexAnswer(v View) *response.Response {
 }
 
 // nameServers is up to three server nodes as NS records of the apex, with their addresses.
-func (b *build) nameServers(v View) (ns, glue []response.Record) {
+func (b *build) nameServers(v catalogView) (ns, glue []response.Record) {
 	servers := append(v.Servers()[:0:0], v.Servers()...)
 	rand.Shuffle(len(servers), func(i, j int) { servers[i], servers[j] = servers[j], servers[i] })
 	ttl := b.set.nodeTTL
