@@ -19,3 +19,25 @@ type DNSRecord struct {
 // SearchLabel, in front of the catalog's domain, is the search domain of hosts and their containers: web.short.consul is
 // web.service.consul. It lets an agent tell a short name, which a Compose project may define itself, from a full one.
 const SearchLabel = "short"
+
+// DNSSource names one of the sources of DNS. docs/reference/dns.md has their order.
+type DNSSource string
+
+// The values of DNSSource.
+const (
+	FromSearchDomain   DNSSource = "search-domain"
+	FromStatic         DNSSource = "static"
+	FromDnsmasqRecord  DNSSource = "dnsmasq-record"
+	FromLoop           DNSSource = "loop"
+	FromReverse        DNSSource = "reverse"
+	FromCatalog        DNSSource = "catalog"
+	FromHostName       DNSSource = "host-name"
+	FromDnsmasqRule    DNSSource = "dnsmasq-rule"
+	FromDomainRule     DNSSource = "domain-rule"
+	FromLinkName       DNSSource = "link-name"
+	FromSpecial        DNSSource = "special"
+	FromShortName      DNSSource = "short-name"
+	FromPrivateReverse DNSSource = "private-reverse"
+	FromSiteDomain     DNSSource = "site-domain"
+	FromUpstream       DNSSource = "upstream"
+)

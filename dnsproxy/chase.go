@@ -19,27 +19,16 @@ const maxChain = 8
 // maxGlue is the most addresses of each family that ADDITIONAL has for one SRV or MX record.
 const maxGlue = 32
 
-// elsewhere answers what the local replica cannot: names of other datacenters, prepared queries, and aliases. It blocks.
-func (z *zones) elsewhere(ctx context.Context, q *wire.Query, p plan) *response.Response {
-	if p.remote != nil {
-		p = z.askRemote(ctx, q, p.build, p.remote)
-	}
-	if p.answer != nil {
-		return p.answer
-	}
-	return z.follow(ctx, q, p)
-}
-
 // follow answers with a CNAME to a host name and the records of that name: local data, or those of upstreams. If these
 // fail, the CNAME alone is the answer.
-func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *response.Response {
-	a := p.build.answer()
+func (z *zones) follow(ctx context.Context, q *wire.Query, first *alias) *response.Response {
+	a := first.build.answer()
 	seen := map[string]bool{string(q.Name()): true}
 	var owner []byte // nil: the question's name
-	for next := p; ; {
-		target, ok := wire.AppendName(nil, next.cname)
+	for next := first; ; {
+		target, ok := wire.AppendName(nil, next.target)
 		if !ok {
-			return p.build.servfail(wire.NoEDE)
+			return first.build.servfail(wire.NoEDE)
 		}
 		a.Records = append(a.Records, response.Record{Owner: owner, Body: response.NameBody(dns.TypeCNAME, next.ttl, target)})
 		a.Lead = len(a.Records)
@@ -51,16 +40,14 @@ func (z *zones) follow(ctx context.Context, q *wire.Query, p plan) *response.Res
 			return a
 		}
 		seen[string(sub.Name())] = true
-		owner, next = target, z.settle(ctx, sub, z.plan(p.build.set, sub))
-		if next.remote != nil {
-			next = z.askRemote(ctx, sub, next.build, next.remote)
-		}
-		switch {
-		case next.answer != nil:
-			a.Take(next.answer, target)
+		switch o := z.settle(ctx, sub, z.plan(first.build.set, sub)).outcome.(type) {
+		case *alias:
+			owner, next = target, o
+		case *response.Response:
+			a.Take(o, target)
 			return a
-		case next.route != nil:
-			z.fetch(ctx, *next.route, sub, a)
+		case *forwarding:
+			z.fetch(ctx, o.Route, sub, a)
 			return a
 		}
 	}
@@ -91,7 +78,7 @@ func (z *zones) known(set *settings, client berth.Asker, host []byte, ttl uint32
 		}
 		q := wire.NewQuery(host, typ)
 		q.Networks, q.OnHost = client.Networks, client.OnHost
-		if local := z.plan(set, q).answer; local != nil {
+		if local := z.plan(set, q).Response(); local != nil {
 			for i := range response.Spread(local.Count(), maxGlue) {
 				add(local.Record(i).Body)
 			}

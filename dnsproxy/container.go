@@ -1,6 +1,7 @@
 package dnsproxy
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -16,21 +17,23 @@ type hostScope struct {
 	none      bool
 	proposals bool   // instead of the claims
 	except    string // a name whose proxy labels do not count
+	client    bool   // the name is as a client has sent it, so it may have a search domain
 }
 
-// byHost is host for a query. Below an added domain, the upstreams keep the SRV names that no instance serves, and a
-// negative response names that domain as the zone.
-func (z *zones) byHost(b *build, q *wire.Query) (plan, bool) {
-	if b.scope.none || q.OwnProject || !z.hosts.have(q) {
+// fromContainers claims the host names of containers and devices. Below an added domain, the upstreams keep the SRV names
+// that no instance serves, and a negative response names that domain as the zone.
+func fromContainers(r *request) (plan, bool) {
+	z := r.zones
+	if r.scope.none || r.q.OwnProject || !z.hosts.have(r.q) {
 		return plan{}, false
 	}
-	apex, addedAt := b.apex, z.hosts.addedAt(q.Name())
+	apex, addedAt := r.apex, z.hosts.addedAt(r.q.Name())
 	if apex == 0 {
-		b.apex = addedAt
+		r.apex = addedAt
 	}
-	p, ok := z.host(b, wire.SplitName(q.Name()))
-	b.apex, p.host = apex, true
-	return p, ok && !(p.unserved && addedAt > 0)
+	p, ok := z.host(&r.build, wire.SplitName(r.q.Name()))
+	r.apex = apex
+	return p, ok && !(p.lack == lacksPort && addedAt > 0)
 }
 
 // host answers a complete name that a container has asked for, as its service would be answered. The longest name wins;
@@ -45,7 +48,7 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 	case !v.Synced():
 		had := hadHost(v, labels) || z.reserved(labels, "")
 		// The name may be proven, and an alias is better off with the upstreams' address than with none.
-		return plan{answer: b.servfail(dns.ExtendedErrorCodeNotReady), proven: true}, had && !b.scope.proposals
+		return plan{b.servfail(dns.ExtendedErrorCodeNotReady), why{claim: proven}}, had && !b.scope.proposals
 	case b.scope.proposals:
 		return b.fromProposals(v, labels, srv)
 	}
@@ -53,8 +56,8 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		name := strings.Join(labels[i:], ".") + "."
 		if i > 0 {
 			if p, ok := b.fromHost(v, "*."+name, "", srv); ok {
-				if p.partial && z.reserved(labels, b.scope.except) {
-					p.partial = false
+				if p.claim == partlyProven && z.reserved(labels, b.scope.except) {
+					p.claim = proven
 					p = p.onceIf(true)
 				}
 				return p, true
@@ -64,17 +67,22 @@ func (z *zones) host(b *build, labels []string) (plan, bool) {
 		if !ok {
 			continue
 		}
-		if i > 0 && p.missing() && !p.answer.Empty {
+		if i > 0 && p.missing() && !p.Response().Empty {
 			break // no instance has the tag: the name may exist elsewhere
 		}
 		return p, true
 	}
-	if z.reserved(labels, b.scope.except) {
-		name := strings.Join(labels, ".") + "."
-		proven := z.hosts.recent.Claim(name).Label && z.hosts.needsProof(name)
-		return plan{answer: b.nxdomain(), proven: proven, unserved: srv != (srvService{})}.onceIf(true), true
+	if !z.reserved(labels, b.scope.except) {
+		return plan{}, false
 	}
-	return plan{}, false
+	p, name := respond(once(b.nxdomain())), strings.Join(labels, ".")+"."
+	if z.hosts.recent.Claim(name).Label && z.hosts.needsProof(name) {
+		p.claim = proven
+	}
+	if srv != (srvService{}) {
+		p.lack = lacksPort
+	}
+	return p, true
 }
 
 // isAttribute reports whether a query is for a record such as _acme-challenge or _dmarc. Those are the domain's own, also
@@ -113,7 +121,7 @@ func (b *build) fromHost(v catalogView, name, tag string, srv srvService) (plan,
 	site := *b
 	entries, pending := site.failOver(service, tag, v.Service(service))
 	if pending != nil {
-		return plan{pending: pending, build: b.clone()}, true
+		return plan{outcome: &refresh{pending, b.set}}, true
 	}
 	b.brief = site.brief
 	if site.dc == b.dc || !site.rules().AnyHealthy(choice.Claiming(entries)) {
@@ -123,10 +131,14 @@ func (b *build) fromHost(v catalogView, name, tag string, srv srvService) (plan,
 		}
 	}
 	own := holders(entries, name)
-	p := site.fromInstances(service, entries, own, tag, srv)
-	p.proven = slices.ContainsFunc(entries, isProxied) && b.zones.hosts.needsProof(name)
-	p.partial = p.proven && !b.zones.hosts.mayReserve(name, own, b.zones.checkRules())
-	return p.onceIf(p.proven && !slices.ContainsFunc(own, hasRoot)), true // its reservation ends without a commit
+	p := site.fromInstances(service, entries, own, tag, srv).matching(strings.TrimSuffix(name, "."))
+	if !slices.ContainsFunc(entries, isProxied) || !b.zones.hosts.needsProof(name) {
+		return p, true
+	}
+	if p.claim = proven; !b.zones.hosts.mayReserve(name, own, b.zones.checkRules()) {
+		p.claim = partlyProven
+	}
+	return p.onceIf(!slices.ContainsFunc(own, hasRoot)), true // its reservation ends without a commit
 }
 
 // holders returns the instances of a service that have the name themselves: containers of one image are one service
@@ -148,14 +160,16 @@ func matching[T any](list []T, match func(T) bool) (out []T) {
 }
 
 // fromInstances answers a complete name with own, which are among the entries of a service.
-func (b *build) fromInstances(service string, entries, own []*berth.HealthEntry, tag string, srv srvService) plan {
+func (b *build) fromInstances(service string, entries, own []*berth.HealthEntry, tag string, srv srvService) (p plan) {
 	own = b.rules().Serving(own)
-	serving := srv.filter(own)
-	if len(serving) == len(entries) {
-		return b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})
+	switch serving := srv.filter(own); {
+	case len(serving) == len(entries):
+		p = b.fromRows(&catalogName{kind: kindService, name: service, tag: tag}, rows{instances: entries})
+	case !anyTagged(serving, tag) && anyTagged(own, tag):
+		p = plan{b.nodata(), why{lack: lacksPort}}
+	default:
+		p = b.service(serving, tag, b.serviceTTL(service, entries))
 	}
-	if !anyTagged(serving, tag) && anyTagged(own, tag) {
-		return plan{answer: b.nodata(), unserved: true}
-	}
-	return b.service(serving, tag, b.serviceTTL(service, entries))
+	p.service, p.datacenter = cmp.Or(p.service, service), b.dc
+	return p
 }

@@ -244,7 +244,7 @@ func TestNames_FromResolvedsLinkOnlyTargetsAreForwarded(t *testing.T) {
 	link := &wire.Query{Src: netip.AddrPortFrom(hostdns.LinkAddr, 9)}
 
 	below := s.zones.plan(s.zones.current(), link.About(newDomain("none.shop.lan").wire, dns.TypeA))
-	testutil.Equal(t, below.missing() && below.answer.Once, true)
+	testutil.Equal(t, below.missing() && below.Response().Once, true)
 	alias := link.About(newDomain("shop.lan").wire, dns.TypeA)
-	testutil.Equal(t, s.zones.elsewhere(t.Context(), alias, s.zones.plan(s.zones.current(), alias)).Count(), 2)
+	testutil.Equal(t, s.zones.Await(t.Context(), alias, s.zones.plan(s.zones.current(), alias)).Response().Count(), 2)
 }

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"strings"
 
+	"berth"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
@@ -91,8 +92,9 @@ func (d *dnsmasqZone) exists(packed []byte) bool {
 	return known || synthetic || d.conf.Domains.Match(name, dns.TypeANY).Action == dnsmasq.Answer
 }
 
-// lookup answers from records; false: there is none of the query's type.
-func (d *dnsmasqZone) lookup(b *build, q *wire.Query) (plan, bool) {
+// fromDnsmasqRecords claims the queries for which dnsmasq's files have a record of that type.
+func fromDnsmasqRecords(req *request) (plan, bool) {
+	b, q, d := &req.build, req.q, req.set.static.dnsmasq
 	if d == nil {
 		return plan{}, false
 	}
@@ -112,7 +114,7 @@ func (d *dnsmasqZone) lookup(b *build, q *wire.Query) (plan, bool) {
 		}
 	}
 	a.Partial = true
-	return plan{answer: a}, len(a.Records) > 0
+	return respond(a), len(a.Records) > 0
 }
 
 func (d *dnsmasqZone) synthesize(name string, packed []byte) (dnsmasq.Record, bool) {
@@ -162,61 +164,65 @@ func overridesCatalog(m dnsmasq.Match, zone *domain) bool {
 	return m.Action != dnsmasq.Catalog && m.Length >= len(zone.text)
 }
 
-// byDomain plans q as a rule says; false: the rule leaves q to the usual way.
-func (z *zones) byDomain(b *build, q *wire.Query, m dnsmasq.Match) (plan, bool) {
+// fromDnsmasqRules claims the domains of dnsmasq's address, server and local.
+func fromDnsmasqRules(r *request) (plan, bool) {
+	m := r.domains.dnsmasq
 	if m.Action == dnsmasq.NoMatch {
 		return plan{}, false
 	}
-	if q.Labels == 1 && m.Length == 0 { // a service's short name is more specific than the rule
-		if p, ok := z.short(b, q); ok && p.route == nil && !p.missing() {
+	if m.Length == 0 { // a service's short name is more specific than the rule
+		if p, ok := fromShortNames(r); ok && p.Forwarding() == nil && !p.missing() {
+			p.source = berth.FromShortName
 			return p, true
 		}
 	}
-	switch m.Action {
-	case dnsmasq.Answer:
-		a := b.answer()
-		a.AddAddresses(m.Addrs, b.set.static.dnsmasq.conf.LocalTTL)
-		a.Partial = true
-		return plan{answer: a}, true
-	case dnsmasq.Forward:
-		return b.forward(q, len(b.set.fwd.Domains)+m.Group), true
-	case dnsmasq.Standard:
-		return b.forward(q, forward.Default), true
-	}
-	if at := len(q.Name()) - m.Length - 2; m.Length > 0 && at >= 0 {
-		if _, whole := wire.Suffix(q.Name(), q.Name()[at:]); whole { // not so for /*example/
-			b.apex = at
-		}
-	}
-	return plan{answer: b.nxdomain()}, true
+	name := dotted(r.q.Name())
+	return r.byDnsmasqRule(m).matching(name[max(0, len(name)-m.Length):]), true
 }
 
-// missing reports whether the plan is NXDOMAIN.
-func (p *plan) missing() bool { return p.answer != nil && p.answer.Rcode == dns.RcodeNameError }
-
-// restrict applies domain-needed and the filters to a query that would be forwarded. Those of
-// berth's own upstreams are left alone.
-func (d *dnsmasqZone) restrict(set *settings, q *wire.Query, p plan) plan {
-	if d == nil || p.route == nil || p.route.Rule >= 0 && p.route.Rule < len(set.fwd.Domains) {
-		return p
+func (r *request) byDnsmasqRule(m dnsmasq.Match) plan {
+	switch m.Action {
+	case dnsmasq.Answer:
+		a := r.answer()
+		a.AddAddresses(m.Addrs, r.set.static.dnsmasq.conf.LocalTTL)
+		a.Partial = true
+		return respond(a)
+	case dnsmasq.Forward:
+		return r.forward(len(r.set.fwd.Domains) + m.Group)
+	case dnsmasq.Standard:
+		return r.forward(forward.Default)
 	}
-	b := &build{set: set, qtype: q.Type, zone: set.domain, at: -1}
+	name := r.q.Name()
+	if at := len(name) - m.Length - 2; m.Length > 0 && at >= 0 {
+		if _, whole := wire.Suffix(name, name[at:]); whole { // not so for /*example/
+			r.apex = at
+		}
+	}
+	return respond(r.nxdomain())
+}
+
+// restrict applies domain-needed and the filters to a query that would be forwarded, unless to berth's own upstreams.
+// It returns the response that replaces the upstreams', or nil.
+func (d *dnsmasqZone) restrict(b *build, q *wire.Query, f *forwarding) *response.Response {
+	ownRule := f.Rule >= 0 && f.Rule < len(b.set.fwd.Domains)
+	if d == nil || ownRule {
+		return nil
+	}
 	switch {
 	case d.conf.DomainNeeded && q.Labels == 1 && (q.Type == dns.TypeA || q.Type == dns.TypeAAAA):
-		return plan{answer: b.nxdomain()}
+		return b.nxdomain()
 	case slices.Contains(d.conf.FilterTypes, q.Type) && q.Type != dns.TypeANY:
 		a := b.answer()
 		a.Authoritative = false
-		return plan{answer: a}
-	case set.dnsmasqRoutes.noUpstreams && p.fallback == nil &&
-		(p.route.Rule == forward.Default || p.route.Rule >= set.site.first):
+		return a
+	case b.set.dnsmasqRoutes.noUpstreams && f.Fallback == nil && (f.Rule == forward.Default || f.Rule >= b.set.site.first):
 		a := b.servfail(dns.ExtendedErrorCodeNotReady)
 		a.Rcode = dns.RcodeRefused
-		return plan{answer: a}
+		return a
 	case !d.conf.Filter.Empty():
-		p.route.Filter = &d.conf.Filter
+		f.Filter = &d.conf.Filter
 	}
-	return p
+	return nil
 }
 
 // dnsmasqRoutes says what is left of dnsmasq's servers without this server's own addresses.

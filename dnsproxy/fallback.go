@@ -8,7 +8,6 @@ import (
 
 	"berth"
 	"berth/dnsproxy/internal/failoverdc"
-	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 )
 
@@ -112,20 +111,4 @@ func losesTag(s choice.Situation, site *choice.Standby, tag string) bool {
 		}), tag)
 	}
 	return tag != "" && usable(s.Rules, s.Entries) && !usable(s.Rules.Remote(), site.Entries)
-}
-
-// settle returns a plan for q that waits for no refresh and no inquiry. It blocks.
-func (z *zones) settle(ctx context.Context, q *wire.Query, p plan) plan {
-	for p.pending != nil || p.inquiry != nil {
-		if p.inquiry != nil {
-			p.inquiry.ask(ctx)
-			p = p.inquiry.plan(q)
-			continue
-		}
-		if !p.pending.Wait(ctx) {
-			return plan{answer: p.build.servfail(wire.NoEDE)}
-		}
-		p = z.plan(p.build.set, q)
-	}
-	return p
 }

@@ -8,6 +8,7 @@ import (
 
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/records"
+	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -24,10 +25,11 @@ type inquiry struct {
 	replies map[string][]byte // of the forwarder, by name and type
 	gaveUp  bool              // no further query is sent
 
-	lacking *plan       // with pending, or with the route for next
-	next    *wire.Query // for the upstreams
-	brief   bool        // see response.Basis.Brief
-	targets int         // of CNAMEs, looked up so far
+	lacking any            // the outcome to wait for: a *refresh, or the inquiry itself for next
+	next    *wire.Query    // for the upstreams
+	route   *forward.Route // of next
+	brief   bool           // see response.Basis.Brief
+	targets int            // of CNAMEs, looked up so far
 }
 
 // plan returns the response to q, or else what zones.settle has to wait for.
@@ -36,16 +38,17 @@ func (in *inquiry) plan(q *wire.Query) plan {
 	version := &in.zones.versions.All
 	seen := version.Load()
 	p := in.withLocalTargets(q, in.byType(q))
-	if p.emptied && in.deniedElsewhere(q) {
-		p.answer.Rcode = dns.RcodeNameError
+	if p.lack == lacksInstance && in.deniedElsewhere(q) {
+		p.Response().Rcode = dns.RcodeNameError
 	}
-	switch {
-	case in.lacking != nil:
-		return *in.lacking
-	case p.route != nil:
-		p.reply = in.replies[string(q.Key())]
-	case p.answer != nil:
-		p.answer.Version, p.answer.Seen, p.answer.Brief = version, seen, in.brief
+	if in.lacking != nil {
+		return plan{in.lacking, p.why}
+	}
+	switch o := p.outcome.(type) {
+	case *forwarding:
+		o.Reply = in.replies[string(q.Key())]
+	case *response.Response:
+		o.Version, o.Seen, o.Brief = version, seen, in.brief
 	}
 	return p
 }
@@ -53,12 +56,14 @@ func (in *inquiry) plan(q *wire.Query) plan {
 // within plans q without the upstreams' responses.
 func (in *inquiry) within(scope hostScope, q *wire.Query) plan {
 	p := in.zones.planWithin(scope, in.set, q)
-	if p.pending != nil && in.lacking == nil {
-		in.lacking = &plan{pending: p.pending, build: p.build}
+	if pending, ok := p.outcome.(*refresh); ok && in.lacking == nil {
+		in.lacking = pending
 	}
-	in.brief = in.brief || p.answer != nil && p.answer.Brief
-	if p.host && p.missing() { // the upstreams may have other records of the name
-		p.answer.Rcode, p.emptied = dns.RcodeSuccess, true
+	if a := p.Response(); a != nil && a.Brief {
+		in.brief = true
+	}
+	if p.isHostName() && p.missing() { // the upstreams may have other records of the name
+		p.Response().Rcode, p.lack = dns.RcodeSuccess, lacksInstance
 	}
 	return p
 }
@@ -77,7 +82,7 @@ func (in *inquiry) response(route *forward.Route, q *wire.Query) *records.Respon
 	}
 	if in.replies[key] == nil {
 		if in.lacking == nil {
-			in.lacking, in.next = &plan{inquiry: in, route: route}, q.Clone()
+			in.lacking, in.next, in.route = in, q.Clone(), route
 		}
 		return nil
 	}
@@ -101,7 +106,7 @@ func (in *inquiry) atHand(q *wire.Query) []byte {
 // ask sends the query whose response is lacking. It blocks. No client would wait for a second timeout.
 func (in *inquiry) ask(ctx context.Context) {
 	began := time.Now()
-	reply := in.zones.forwarder.Reply(ctx, *in.lacking.route, in.next, nil)
+	reply := in.zones.forwarder.Reply(ctx, *in.route, in.next, nil)
 	in.replies[string(in.next.Key())] = reply
 	in.gaveUp = isFailure(reply) && time.Since(began) > in.set.fwd.Timeout/2
 }
@@ -114,12 +119,12 @@ func (z *zones) needsProof(q *wire.Query) bool { return z.hosts.needsProof("*." 
 // loopOf describes the loop that q would run into now, if any.
 func (z *zones) loopOf(q *wire.Query) error {
 	set := z.set.Load()
-	route := z.planWithin(hostScope{}, set, q).route
+	route := z.planWithin(hostScope{}, set, q).Route()
 	if route == nil {
 		return nil
 	}
 	domain, upstreams := z.forwarder.DomainLoop(*route, q)
-	if domain == "" || z.planWithin(hostScope{proposals: true}, set, q).host {
+	if domain == "" || z.planWithin(hostScope{proposals: true}, set, q).isHostName() {
 		return nil
 	}
 	return fmt.Errorf("the upstream %s forwards %s back to this host, so %s has failed",

@@ -41,7 +41,7 @@ func TestStatic_MoreAddressesThanAMessageHolds(t *testing.T) {
 	} {
 		s := start(t, sample(), config)
 		name, _ := wire.PackName("big.lan")
-		a := s.zones.plan(s.zones.set.Load(), wire.NewQuery(name, dns.TypeA)).answer
+		a := s.zones.plan(s.zones.set.Load(), wire.NewQuery(name, dns.TypeA)).Response()
 		testutil.Equal(t, a.Count(), response.MaxRecords)
 		seen, highest := map[string]bool{}, netip.Addr{}
 		for _, rr := range ask(t, s, "big.lan", "A", "tcp").Answer {

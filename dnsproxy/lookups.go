@@ -50,9 +50,9 @@ func (s *Server) noteForwarded(q *wire.Query, reply []byte, now time.Time, c *co
 }
 
 // noteFallback counts a single label that the LAN does not know either. It returns reply.
-func (s *Server) noteFallback(q *wire.Query, p *plan, reply []byte, now time.Time, c *counters) []byte {
-	if p.fallback != nil && reply[3]&0xf == dns.RcodeNameError {
-		s.noteLookup(q, p.fallback, now, c)
+func (s *Server) noteFallback(q *wire.Query, f *forwarding, reply []byte, now time.Time, c *counters) []byte {
+	if f.Fallback != nil && reply[3]&0xf == dns.RcodeNameError {
+		s.noteLookup(q, f.Fallback, now, c)
 	}
 	return reply
 }

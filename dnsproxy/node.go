@@ -32,13 +32,13 @@ func (b *build) node(n *berth.Node) plan {
 		a.Records = append(a.Records, metaRecords(n.Meta, ttl)...)
 	}
 	if len(a.Records) == 0 {
-		return plan{answer: b.nodata()}
+		return respond(b.nodata())
 	}
 	a.Lead = len(a.Records)
 	if b.set.zone.NodeMetaTXT && b.qtype != dns.TypeTXT && b.qtype != dns.TypeANY {
 		a.Meta = metaRecords(n.Meta, ttl)
 	}
-	return plan{answer: a}
+	return respond(a)
 }
 
 // metaRecords is one TXT record per metadata key: key=value, quoted as in RFC 1464, or the value alone if the key begins

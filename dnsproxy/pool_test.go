@@ -86,7 +86,7 @@ func TestPool_SameAnswersAsWithoutIt(t *testing.T) {
 				continue
 			}
 			lastLines = describe(last)
-			want := describe(b.service(entries, tag, b.serviceTTL("big", entries)).answer)
+			want := describe(b.service(entries, tag, b.serviceTTL("big", entries)).Response())
 			if compared++; !slices.Equal(lastLines, want) {
 				t.Fatalf("seed %d:\n got %q\nwant %q", seed, lastLines, want)
 			}

@@ -2,8 +2,10 @@ package dnsproxy
 
 import (
 	"bytes"
+	"net/netip"
 	"time"
 
+	"berth"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 
@@ -16,25 +18,26 @@ const lanTimeout = 1500 * time.Millisecond
 
 // askLAN plans a name that public DNS must not see: a single label or a private reverse name.
 // local is the answer if no upstream knows it, or if strict forbids asking.
-func (b *build) askLAN(q *wire.Query, strict bool, local *response.Response) plan {
-	rule, ok := b.set.site.privateRule(q.Name())
-	if !ok || strict || q.Type == dns.TypeANY {
-		return plan{answer: local}
+func (r *request) askLAN(strict bool, local *response.Response) plan {
+	rule, ok := r.set.site.privateRule(r.q.Name())
+	if !ok || strict || r.q.Type == dns.TypeANY {
+		return respond(local)
 	}
-	p := b.forward(q, rule)
-	if p.route != nil {
-		p.fallback, p.route.Wait = local, lanTimeout
+	p := r.forward(rule)
+	if f := p.Forwarding(); f != nil {
+		f.Fallback, f.Wait = local, lanTimeout
 	}
 	return p
 }
 
-// orElse plans the site's answer, or else that of the catalog.
-func (p plan) orElse(catalog plan) plan {
-	switch {
-	case p.route != nil:
-		p.fallback, p.route.Wait = catalog.answer, lanTimeout
-	case p.answer != nil && p.answer.Count() == 0:
-		return catalog
+// orElse plans the site's reverse name, or else the catalog's, which may be nil.
+func (p plan) orElse(catalog *response.Response) plan {
+	switch a, f := p.Response(), p.Forwarding(); {
+	case catalog == nil:
+	case f != nil:
+		f.Fallback, f.Wait = catalog, lanTimeout
+	case a != nil && a.Count() == 0:
+		return plan{catalog, why{source: berth.FromReverse}}
 	}
 	return p
 }
@@ -43,4 +46,25 @@ func (p plan) orElse(catalog plan) plan {
 // catalog then comes before the forwarder's cache.
 func mayJoinCatalog(q *wire.Query) bool {
 	return q.Labels == 1 || bytes.HasSuffix(q.Name(), []byte("\x04arpa\x00"))
+}
+
+// specialNames are not forwarded (RFC 6761, 7686, 9462), except for .local where the site uses it.
+var specialNames = []domain{
+	newDomain("localhost"), newDomain("invalid"), newDomain("onion"), newDomain("local"), newDomain("resolver.arpa"),
+}
+
+// fromSpecialNames claims specialNames. localhost and all names below it are this host.
+func fromSpecialNames(r *request) (plan, bool) {
+	special, at := zoneOf(specialNames, r.q.Name())
+	if special == nil {
+		return plan{}, false
+	}
+	if site, _ := zoneOf(r.set.site.rules, r.q.Name()); site != nil && special.text == "local" {
+		return r.forward(site.index).matching(site.text), true
+	}
+	r.apex = at
+	if special.text == "localhost" {
+		return respond(r.address(r.set.nodeTTL, netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback())), true
+	}
+	return respond(r.local(at == 0)).matching(special.text), true
 }

@@ -41,11 +41,14 @@ func (b *build) fromProposals(v catalogView, labels []string, srv srvService) (p
 		service, site := strings.TrimSuffix(name, "."), *b
 		entries, pending := site.failOver(service, "", v.Service(service))
 		if pending != nil {
-			return plan{pending: pending, build: b.clone()}, true
+			return plan{outcome: &refresh{pending, b.set}}, true
 		}
 		if own := matching(entries, proposes); len(own) > 0 {
-			p := site.fromInstances(service, entries, own, "", srv)
-			p.leftAlone = slices.ContainsFunc(own, func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) })
+			p := site.fromInstances(service, entries, own, "", srv).matching(service)
+			p.claim = proposed
+			if slices.ContainsFunc(own, func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) }) {
+				p.claim = proposedInVain
+			}
 			return p, true
 		}
 		if b.zones.reserves(name) {
@@ -62,22 +65,23 @@ func (in *inquiry) address(q *wire.Query) plan {
 	p := in.within(scope, q)
 	offer := p
 	switch {
-	case p.partial:
+	case p.claim == partlyProven:
 		scope = hostScope{none: true}
 		p = in.within(scope, q)
-	case p.host && p.hasRecords() || in.except != "":
+	case p.isHostName() && p.hasRecords(), in.except != "":
 		return p
 	default:
 		offer = in.within(hostScope{proposals: true}, q)
 	}
-	if !offer.host {
+	if !offer.isHostName() {
 		return p
 	}
-	if p.route != nil && !offer.leftAlone && in.zones.forwarder.Silent(*p.route) {
+	inVain := offer.claim == proposedInVain
+	if route := p.Route(); route != nil && !inVain && in.zones.forwarder.Silent(*route) {
 		in.gaveUp = true
 	}
 	found, unsure := in.findAddress(scope, q)
-	if found || unsure && offer.leftAlone {
+	if found || (unsure && inVain) {
 		return p
 	}
 	return offer.onceIf(unsure)
@@ -97,11 +101,11 @@ func (in *inquiry) findAddress(scope hostScope, q *wire.Query) (found, unsure bo
 		if !scope.none {
 			p = in.withLocalTargets(sub, p)
 		}
-		if p.route == nil {
-			found, unsure = p.hasRecords(), unsure || p.host
-		} else if r := in.response(p.route, sub); r != nil {
+		if route := p.Route(); route == nil {
+			found, unsure = p.hasRecords(), unsure || p.isHostName()
+		} else if r := in.response(route, sub); r != nil {
 			found = r.Truncated() || slices.ContainsFunc(r.Answer, func(rr records.Record) bool { return rr.IsAddress() })
-		} else if loop, _ := in.zones.forwarder.DomainLoop(*p.route, sub); loop == "" && !in.set.forwardsNothing() {
+		} else if loop, _ := in.zones.forwarder.DomainLoop(*route, sub); loop == "" && !in.set.forwardsNothing() {
 			unsure = true
 		}
 		if found {
@@ -115,7 +119,7 @@ func (in *inquiry) findAddress(scope hostScope, q *wire.Query) (found, unsure bo
 // of the hosts. Only then does an SRV record lead into the catalog's domain.
 func (in *inquiry) fromAnAgent(q *wire.Query) bool {
 	sub := q.About(q.Name(), dns.TypeSRV)
-	route := in.within(hostScope{none: true}, sub).route
+	route := in.within(hostScope{none: true}, sub).Route()
 	if route == nil {
 		return false
 	}
@@ -143,12 +147,12 @@ func (z *zones) ServedElsewhere(ctx context.Context, name string) (bool, error) 
 	b := &build{set: in.set, zones: in.zones, scope: hostScope{except: name}}
 	for ctx.Err() == nil {
 		in.lacking, in.targets = nil, 0
-		claimed := b.claimant(z.view(), name) != "" || in.within(b.scope, q).host
+		claimed := b.claimant(z.view(), name) != "" || in.within(b.scope, q).isHostName()
 		found, unsure := in.findAddress(b.scope, q)
 		found = found && !in.fromAnAgent(q)
-		switch {
-		case in.lacking != nil && in.lacking.pending != nil:
-			in.lacking.pending.Wait(ctx)
+		switch pending, _ := in.lacking.(*refresh); {
+		case pending != nil:
+			pending.Wait(ctx)
 		case claimed, found && in.lacking == nil:
 			return true, nil
 		case in.lacking != nil:

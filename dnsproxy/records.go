@@ -56,3 +56,11 @@ func (b *build) tail(at int) []byte {
 	}
 	return b.zone.wire
 }
+
+// local is the answer in a zone of ours without data.
+func (b *build) local(apex bool) *response.Response {
+	if apex {
+		return b.nodata()
+	}
+	return b.nxdomain()
+}

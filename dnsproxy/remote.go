@@ -242,31 +242,31 @@ func remoteKeyOf(n *catalogName) remoteKey {
 // remote answers a prepared query or a name of another datacenter, if that is possible without a request.
 func (z *zones) remote(b *build, n *catalogName) plan {
 	if z.remotes.ask == nil {
-		return plan{answer: b.nxdomain()}
+		return respond(b.nxdomain())
 	}
 	if n.dc != "" {
 		b.moveTo(n.dc)
 	}
 	if n.kind == kindQuery {
-		return plan{remote: n, build: b.clone()}
+		return plan{outcome: &remoteQuery{b, *n}}
 	}
 	now := time.Now()
 	known := z.remotes.name(remoteKeyOf(n), now)
 	seen := known.version.Load()
 	r := known.current(now)
 	if r == nil {
-		return plan{remote: n, build: b.clone()}
+		return plan{outcome: &remoteQuery{b, *n}}
 	}
 	p := b.fromRemote(n, r)
-	if p.answer != nil {
-		p.answer.Version, p.answer.Seen = &known.version, seen
+	if a := p.Response(); a != nil {
+		a.Version, a.Seen = &known.version, seen
 	}
 	return p
 }
 
 func (b *build) fromRemote(n *catalogName, r *remoteRows) plan {
 	if r.unknown {
-		return plan{answer: b.nxdomain()}
+		return respond(b.nxdomain())
 	}
 	return b.fromRows(n, r.rows)
 }
@@ -280,14 +280,15 @@ func (b *build) moveTo(dc string) {
 }
 
 // askRemote asks another datacenter, or has a prepared query executed. It blocks.
-func (z *zones) askRemote(ctx context.Context, q *wire.Query, b *build, n *catalogName) plan {
+func (z *zones) askRemote(ctx context.Context, q *wire.Query, o *remoteQuery) plan {
+	b, n := o.build, &o.name
 	if n.kind == kindQuery {
 		return z.query(ctx, q, b, n)
 	}
 	r, err := z.remotes.lookup(ctx, remoteKeyOf(n))
 	if err != nil {
 		z.log.Debug("asking another datacenter failed", "datacenter", n.dc, "name", n.name, "err", err)
-		return plan{answer: b.servfail(dns.ExtendedErrorCodeNetworkError)}
+		return respond(b.servfail(dns.ExtendedErrorCodeNetworkError))
 	}
 	return b.fromRemote(n, r)
 }
@@ -300,10 +301,10 @@ func (z *zones) query(ctx context.Context, q *wire.Query, b *build, n *catalogNa
 	var invalid *berth.InvalidError
 	switch {
 	case errors.Is(err, berth.ErrNoPath), errors.As(err, &invalid) && invalid.Status == 404, err == nil && res == nil:
-		return plan{answer: b.nxdomain()}
+		return respond(b.nxdomain())
 	case err != nil:
 		z.log.Debug("prepared query failed", "query", n.name, "err", err)
-		return plan{answer: b.servfail(dns.ExtendedErrorCodeNetworkError)}
+		return respond(b.servfail(dns.ExtendedErrorCodeNetworkError))
 	}
 	if res.Datacenter != "" {
 		b.moveTo(res.Datacenter)
@@ -313,5 +314,7 @@ func (z *zones) query(ctx context.Context, q *wire.Query, b *build, n *catalogNa
 		ttl = wire.TTL(d)
 	}
 	b.chosen, b.sorted = true, res.Sorted
-	return b.service(res.Nodes, "", ttl)
+	p := b.service(res.Nodes, "", ttl)
+	p.service, p.datacenter = res.Service, b.dc
+	return p
 }

@@ -65,6 +65,7 @@ type zones struct {
 	projectOf func(netip.Addr, string) (string, bool)
 	forwarder *forward.Forwarder // for the targets of aliases, and for inquiries
 	set       atomic.Pointer[settings]
+	sources   []nameSource // some of them resolve further names, so they cannot refer to the package's list
 
 	versions  response.Versions
 	remotes   remotes
@@ -79,6 +80,7 @@ type zones struct {
 // newResolver returns a Resolver that needs Configure before its first query.
 func newResolver(cfg resolverConfig) *zones {
 	z := &zones{log: cfg.Logger, view: cfg.View, bridges: cfg.Bridges, projectOf: cfg.ProjectOf, forwarder: cfg.Forwarder}
+	z.sources = sources
 	z.hosts.hostDomains = hostDomains{source: cfg.Domains, known: cfg.DomainsKnown, allowed: cfg.AllowHosts}
 	z.hosts.readDomains(z.forwarder)
 	for _, name := range cfg.FormerHosts { // their services are not known

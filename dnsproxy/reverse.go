@@ -59,40 +59,39 @@ func reverseName(ip netip.Addr) []byte {
 	return name
 }
 
-// reverseOfCatalog answers reverse names of addresses in the catalog.
-func (z *zones) reverseOfCatalog(b *build, q *wire.Query) (plan, bool) {
-	ip, full, ok := reverseAddr(q.Name())
-	if !ok || !full {
+// fromCatalogAddresses claims the reverse names of the catalog's addresses. With consul.reverse_names set to fallback, it
+// only leaves its response for the case that the later sources have none.
+func fromCatalogAddresses(r *request) (plan, bool) {
+	ip, full, _ := reverseAddr(r.q.Name())
+	if !full {
 		return plan{}, false
 	}
-	seen := z.versions.All.Load()
-	v := z.view()
+	v := r.zones.view()
 	if v == nil || !v.Synced() {
 		return plan{}, false
 	}
-	a := b.pointers(v, ip)
-	if a == nil {
+	a := r.pointers(v, ip)
+	if a == nil || r.set.zone.ReverseNames == reverseFallback {
+		r.reverse = a
 		return plan{}, false
 	}
-	a.Version, a.Seen = &z.versions.All, seen
-	return plan{answer: a}, true
+	return respond(a), true
 }
 
-// privateReverse answers reverse names of private networks: public DNS must not see these questions (RFC 6303).
-func (z *zones) privateReverse(b *build, q *wire.Query) (plan, bool) {
-	ip, full, ok := reverseAddr(q.Name())
-	private, at := zoneOf(privateZones, q.Name())
-	if !ok || private == nil || b.set.fwd.NoBogusPriv {
+// fromPrivateReverse claims the reverse names of private networks, which public DNS must not see (RFC 6303).
+func fromPrivateReverse(r *request) (plan, bool) {
+	ip, full, ok := reverseAddr(r.q.Name())
+	private, at := zoneOf(privateZones, r.q.Name())
+	if !ok || private == nil || r.set.fwd.NoBogusPriv {
 		return plan{}, false
 	}
-	b.apex = at
-	seen := z.versions.All.Load() // the address may come into the catalog
-	a := b.local(at == 0 || !full && ip.IsValid())
-	a.Version, a.Seen = &z.versions.All, seen
+	r.apex = at
+	isNetwork := !full && ip.IsValid()
+	a := r.local(at == 0 || isNetwork)
 	if full && (ip.IsLoopback() || ip.IsUnspecified()) {
-		return plan{answer: a}, true
+		return respond(a).matching(private.text), true
 	}
-	return b.askLAN(q, b.set.fwd.StrictBogusPriv, a), true
+	return r.askLAN(r.set.fwd.StrictBogusPriv, a).matching(private.text), true
 }
 
 // pointers is at most maxPointers names of an address, nodes first; nil if there is none.

@@ -26,7 +26,7 @@ func (set *settings) catalogLabels(q *wire.Query, at int) (labels []string, seco
 		full := append(append(room[:0], prefix...), 0)
 		if zone, end := zoneOf(set.suffixes, full); zone != nil {
 			first := q.About(full, q.Type)
-			if labels := wire.SplitName(first.Name()[:end]); isFullName(labels) && !set.overrides(first, zone, end) {
+			if labels := wire.SplitName(first.Name()[:end]); isFullName(labels) && !set.overrides(first) {
 				return labels, true
 			}
 		}
@@ -41,11 +41,9 @@ func isFullName(labels []string) bool {
 }
 
 // overrides reports whether static data or a rule decides about a name in the catalog's domain.
-func (set *settings) overrides(q *wire.Query, zone *domain, at int) bool {
-	rule, ruleAt := set.rules.find(q.Name())
+func (set *settings) overrides(q *wire.Query) bool {
 	tree, _ := set.static.trees.find(q.Name())
-	return rule != nil && ruleAt < at || tree != nil || set.static.exists(q.Name()) ||
-		overridesCatalog(set.static.dnsmasq.match(set, q), zone)
+	return tree != nil || set.static.exists(q.Name()) || set.longestDomains(q).zone == nil
 }
 
 // searchPrefix returns the labels that a client had before its resolver appended the search domain. labels are those

@@ -11,6 +11,16 @@ import (
 	"github.com/miekg/dns"
 )
 
+// fromSearchDomain claims the names that denySearchSuffix denies. Its responses depend on the client.
+func fromSearchDomain(r *request) (plan, bool) {
+	if r.scope.client {
+		if a := r.zones.denySearchSuffix(r.set, r.q); a != nil {
+			return respond(once(a)), true
+		}
+	}
+	return plan{}, false
+}
+
 // denySearchSuffix returns NXDOMAIN for a catalog name with a search domain behind it, and nil for other names. A resolver
 // tries pay.service.consul.corp.example when pay has no instance, and a wildcard in corp.example would get its requests.
 //

@@ -1,7 +1,6 @@
 package dnsproxy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -235,43 +234,48 @@ func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []b
 	return s.limited(q, reply, out, now, c), nil
 }
 
-// local answers from a kept answer, from the forwarder's cache, or from the catalog. With later, other hosts have to
-// be asked.
+// local responds from memory: with a stored response, from the forwarder's cache, or as the resolver decides. With later,
+// other hosts have to be asked.
 func (s *Server) local(q *wire.Query, set *settings, out []byte, now time.Time, c *counters) (reply []byte, from string, later *plan) {
 	if a := s.answers.Find(q); a != nil && a.Fresh(&set.Settings, now) {
 		c.zoneHits.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
-	if a := s.zones.denySearchSuffix(set, q); a != nil { // before the cache, which other clients may have filled
-		c.zoneMisses.Add(1)
-		return s.send(q, a, out, now, c), "zone", nil
-	}
-	planFirst := mayJoinCatalog(q) || s.zones.hosts.have(q) // a container may have got the name since it was forwarded
-	if !planFirst {
+	cacheFirst := !s.zones.MayClaim(set, q)
+	if cacheFirst {
 		if reply := s.forwarder.Cached(q, out, now); reply != nil {
 			s.noteForwarded(q, reply, now, c)
 			return c.cacheHit(reply), "cache", nil
 		}
 	}
-	p := s.zones.plan(set, q)
-	s.markLookup(q, cmp.Or(p.answer, p.fallback))
-	if p.reply != nil {
-		s.noteForwarded(q, p.reply, now, c)
-		return c.cacheHit(append(out, p.reply...)), "cache", nil
+	p := s.zones.Resolve(set, q)
+	if a := p.Response(); a != nil {
+		s.markLookup(q, a)
+		s.answers.Keep(q, a, now)
+		c.zoneMisses.Add(1)
+		return s.send(q, a, out, now, c), "zone", nil
 	}
-	if planFirst && p.route != nil && p.inquiry == nil {
-		if reply := s.forwarder.Cached(q, out, now); reply != nil {
-			s.noteForwarded(q, reply, now, c)
-			return c.cacheHit(s.noteFallback(q, &p, s.orFallback(q, &p, reply, out), now, c)), "cache", nil
+	if f := p.Forwarding(); f != nil && !cacheFirst {
+		s.markLookup(q, f.Fallback)
+		if reply := s.cachedReply(q, f, out, now, c); reply != nil {
+			return c.cacheHit(reply), "cache", nil
 		}
 	}
-	if p.answer == nil {
-		later := p // only a plan for later needs memory of its own
-		return nil, "", &later
+	return nil, "", new(p) // only a plan for later needs memory of its own
+}
+
+// cachedReply returns the reply to a forwarded query if no upstream has to be asked, or else nil.
+func (s *Server) cachedReply(q *wire.Query, f *forwarding, out []byte, now time.Time, c *counters) []byte {
+	if f.Reply != nil {
+		s.noteForwarded(q, f.Reply, now, c)
+		return append(out, f.Reply...)
 	}
-	s.answers.Keep(q, p.answer, now)
-	c.zoneMisses.Add(1)
-	return s.send(q, p.answer, out, now, c), "zone", nil
+	reply := s.forwarder.Cached(q, out, now)
+	if reply == nil {
+		return nil
+	}
+	s.noteForwarded(q, reply, now, c)
+	return s.noteFallback(q, f, s.orFallback(q, f, reply, out), now, c)
 }
 
 // cacheHit counts and returns a reply from the forwarder's cache.
@@ -311,30 +315,47 @@ func (s *Server) send(q *wire.Query, a *response.Response, out []byte, now time.
 	return reply
 }
 
-// respondLater answers a question that needs other hosts, as planned. It blocks until there is a reply.
+// respondLater answers a query that needs other hosts, and completes its plan. It blocks until there is a reply.
 func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *plan, out []byte, c *counters) []byte {
 	began := time.Now()
-	if p.pending != nil || p.inquiry != nil {
-		*p = s.zones.settle(ctx, q, *p)
-		s.markLookup(q, p.fallback)
+	if p.Forwarding() == nil {
+		if *p = s.zones.Await(ctx, q, *p); p.Forwarding() != nil {
+			s.markLookup(q, p.Forwarding().Fallback)
+		}
 	}
-	if p.reply != nil {
-		s.fromUpstream(q, p.reply, began, c)
-		return append(out, p.reply...)
-	}
-	if p.route != nil {
-		reply := s.orFallback(q, p, s.forwarder.Reply(ctx, *p.route, q, out), out)
+	switch f := p.Forwarding(); {
+	case f == nil:
+	case f.Reply != nil:
+		s.fromUpstream(q, f.Reply, began, c)
+		return append(out, f.Reply...)
+	default:
+		reply := s.orFallback(q, f, s.forwarder.Reply(ctx, f.Route, q, out), out)
 		s.fromUpstream(q, reply, began, c)
-		return s.noteFallback(q, p, reply, began, c)
+		return s.noteFallback(q, f, reply, began, c)
 	}
-	a := s.zones.elsewhere(ctx, q, *p)
+	a := p.Response()
 	s.markLookup(q, a)
-	if a == p.answer { // a settled plan; last_known needs the table
-		s.answers.Keep(q, a, time.Now())
-	}
+	s.answers.Keep(q, a, time.Now()) // last_known needs the table
 	reply := s.send(q, a, out, time.Now(), c)
 	s.stats.elsewhere.add(time.Since(began))
 	s.queryLog.note(q, reply, "elsewhere", began)
+	return reply
+}
+
+// orFallback replaces an upstream's failure by the local answer, if there is one. It replaces
+// NXDOMAIN too, which clients would cache for long although a service may get the name at any time,
+// and NODATA if the local answer has records.
+func (s *Server) orFallback(q *wire.Query, f *forwarding, reply, out []byte) []byte {
+	rcode := reply[3] & 0xf
+	hasData := wire.Get16(reply, answerCount) > 0 || wire.Get16(reply, 2)&wire.FlagTC != 0
+	if f.Fallback == nil || (rcode == dns.RcodeSuccess && (hasData || f.Fallback.Count() == 0)) {
+		return reply
+	}
+	now := time.Now()
+	if rcode == dns.RcodeNameError { // routers send no SOA, without which the forwarder keeps nothing
+		s.answers.Keep(q, f.Fallback, now)
+	}
+	reply, _ = f.Fallback.Write(q, out[:0], uint32(now.Unix()))
 	return reply
 }
 
@@ -364,20 +385,3 @@ func (s *Server) guard(q *wire.Query, out []byte, reply *[]byte, c *counters) {
 
 // closedErr tells whether an error only says that a socket was closed.
 func closedErr(err error) bool { return errors.Is(err, net.ErrClosed) }
-
-// orFallback replaces an upstream's failure by the local answer, if the plan has one. It replaces
-// NXDOMAIN too, which clients would cache for long although a service may get the name at any time,
-// and NODATA if the local answer has records.
-func (s *Server) orFallback(q *wire.Query, p *plan, reply, out []byte) []byte {
-	rcode := reply[3] & 0xf
-	hasData := wire.Get16(reply, answerCount) > 0 || wire.Get16(reply, 2)&wire.FlagTC != 0
-	if p.fallback == nil || rcode == dns.RcodeSuccess && (hasData || p.fallback.Count() == 0) {
-		return reply
-	}
-	now := time.Now()
-	if rcode == dns.RcodeNameError { // routers send no SOA, without which the forwarder keeps nothing
-		s.answers.Keep(q, p.fallback, now)
-	}
-	reply, _ = p.fallback.Write(q, out[:0], uint32(now.Unix()))
-	return reply
-}

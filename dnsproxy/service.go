@@ -39,12 +39,6 @@ type build struct {
 	once   bool   // the answer has such addresses
 }
 
-// clone is for plans that are carried out later. For all others the build stays on the stack.
-func (b *build) clone() *build {
-	c := *b
-	return &c
-}
-
 // instance is a service instance as it can be answered.
 type instance struct {
 	node   string
@@ -219,14 +213,14 @@ func (b *build) service(entries []*berth.HealthEntry, tag string, ttl uint32) pl
 	}
 	if len(list) == 0 {
 		if !exists && tagBelow(entries, tag) {
-			return plan{answer: b.nodata()}
+			return respond(b.nodata())
 		}
 		a := b.nxdomain()
 		if exists && b.set.zone.EmptyService == emptyNODATA {
 			a = b.nodata()
 		}
 		a.Empty = exists
-		return plan{answer: a}
+		return respond(a)
 	}
 	held := list[0].class.Health == choice.Held // the hold ends without a change in the catalog
 	return b.instances(list, entries, policy, ttl).onceIf(held)
@@ -243,9 +237,9 @@ func (b *build) instances(list []instance, entries []*berth.HealthEntry, policy 
 		return b.addressAnswer(list, policy, ttl)
 	case dns.TypeSRV:
 		a := b.srvAnswer(list, entries, ttl)
-		return plan{answer: a}.onceIf(b.once)
+		return respond(a).onceIf(b.once)
 	}
-	return plan{answer: b.nodata()}
+	return respond(b.nodata())
 }
 
 // tagBelow tells whether a tag with dots ends in "."+tag: the name then has children.
@@ -318,14 +312,14 @@ func (b *build) addressAnswer(list []instance, policy choice.Policy, ttl uint32)
 		a.Heaviest = heaviest
 	}
 	if len(a.Records) == 0 {
-		return plan{answer: b.nodata()}
+		return respond(b.nodata())
 	}
-	return plan{answer: a}
+	return respond(a)
 }
 
 // alias follows a host name.
 func (b *build) alias(host string, ttl uint32) plan {
-	return plan{cname: host, ttl: ttl, build: b.clone()}
+	return plan{outcome: &alias{b, host, ttl}}
 }
 
 // srvAnswer has one SRV record per distinct (node, address, port), with the target's addresses for ADDITIONAL. A record

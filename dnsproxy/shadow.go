@@ -45,7 +45,7 @@ func (s *Server) ShadowedMachine(ctx context.Context, service string) string {
 	}
 	q, reply := wire.NewQuery(packed, dns.TypeA), new(dns.Msg)
 	q.OwnProject, q.Limit = true, dns.MaxMsgSize // so the catalog does not answer
-	if route := s.zones.plan(set, q).route; route != nil {
+	if route := s.zones.Resolve(set, q).Route(); route != nil {
 		_ = reply.Unpack(s.forwarder.Reply(ctx, *route, q, nil))
 	}
 	for _, record := range reply.Answer {

@@ -21,16 +21,17 @@ func (in *inquiry) byType(q *wire.Query) plan {
 	}
 	p := in.within(hostScope{none: true}, q)
 	_, labels := cutSRVService(wire.SplitName(q.Name()))
-	if isAttribute(labels, q.Type) || !in.address(q.About(q.Name(), dns.TypeA)).host {
+	if isAttribute(labels, q.Type) || !in.address(q.About(q.Name(), dns.TypeA)).isHostName() {
 		return p
 	}
-	if p.missing() || p.route != nil && in.set.forwardsNothing() {
-		return plan{answer: in.build(q).nodata()}
+	route := p.Route()
+	if p.missing() || (route != nil && in.set.forwardsNothing()) {
+		return plan{in.build(q).nodata(), p.why}
 	}
-	if p.route != nil {
-		r := in.response(p.route, q)
+	if route != nil {
+		r := in.response(route, q)
 		if r != nil && (r.Rcode == dns.RcodeNameError || slices.ContainsFunc(r.Answer, isCNAME)) {
-			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
+			return plan{once(in.besideAddress(q, r)), p.why}
 		}
 	}
 	return p
@@ -39,11 +40,11 @@ func (in *inquiry) byType(q *wire.Query) plan {
 // srv prefers the upstreams' records to SERVFAIL while no catalog says which SRV names the instances serve.
 func (in *inquiry) srv(q *wire.Query) plan {
 	p := in.address(q)
-	if !p.host || in.zones.hasCatalog() {
+	if !p.isHostName() || in.zones.hasCatalog() {
 		return p
 	}
-	if rest := in.within(hostScope{none: true}, q); rest.route != nil {
-		r := in.response(rest.route, q)
+	if rest := in.within(hostScope{none: true}, q); rest.Route() != nil {
+		r := in.response(rest.Route(), q)
 		if r != nil && len(r.Answer) > 0 && r.Answer[0].Type == dns.TypeSRV {
 			return rest
 		}
@@ -58,14 +59,15 @@ const denialWait = 200 * time.Millisecond
 func (in *inquiry) deniedElsewhere(q *wire.Query) bool {
 	sub := q.About(q.Name(), dns.TypeMX)
 	p := in.within(hostScope{none: true}, sub)
+	route := p.Route()
 	switch {
-	case p.route == nil:
+	case route == nil:
 		return p.missing()
 	case in.set.forwardsNothing():
 		return true
 	}
-	p.route.Wait = denialWait
-	r := in.response(p.route, sub)
+	route.Wait = denialWait
+	r := in.response(route, sub)
 	return r != nil && r.Rcode == dns.RcodeNameError
 }
 
@@ -100,10 +102,10 @@ func (in *inquiry) besideAddress(q *wire.Query, r *records.Response) *response.R
 
 // withLocalTargets ends a forwarded chain of CNAMEs at the first name below an added domain that this server answers.
 func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
-	if p.route == nil {
+	if p.Route() == nil {
 		return p
 	}
-	r := in.response(p.route, q)
+	r := in.response(p.Route(), q)
 	if r == nil || q.Type == dns.TypeCNAME || q.Type == dns.TypeANY {
 		return p
 	}
@@ -116,23 +118,23 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 		}
 		in.targets++
 		if in.keepsAddress(q, target) {
-			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
+			return plan{once(in.besideAddress(q, r)), p.why}
 		}
 		switch local := in.byType(target); {
-		case local.cname == "" && (local.answer == nil || local.missing()):
-		case in.within(hostScope{proposals: true}, q).host: // no proxy has served this name, so it keeps its address
-			return plan{answer: in.besideAddress(q, r)}.onceIf(true)
-		case local.cname != "":
-			return in.build(q).alias(dotted(target.Name()), rr.TTL)
-		case local.answer.Rcode != dns.RcodeSuccess:
+		case !local.isAlias() && (local.Response() == nil || local.missing()):
+		case in.within(hostScope{proposals: true}, q).isHostName(): // no proxy has served this name, so it keeps its address
+			return plan{once(in.besideAddress(q, r)), p.why}
+		case local.isAlias():
+			return plan{&alias{in.build(q), dotted(target.Name()), rr.TTL}, p.why}
+		case local.Response().Rcode != dns.RcodeSuccess:
 			return local
 		default:
 			a := in.build(q).nodata()
 			a.Authoritative, a.Records, a.Lead = false, chain, len(chain)
-			if a.Take(local.answer, target.Name()); local.hasRecords() {
+			if a.Take(local.Response(), target.Name()); local.hasRecords() {
 				a.SOA = nil
 			}
-			return plan{answer: a}.onceIf(true)
+			return plan{once(a), p.why}
 		}
 	}
 	return p
@@ -141,7 +143,7 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p plan) plan {
 // keepsAddress reports whether the upstreams have an address for the alias of q, whose target a proof has taken. That proxy
 // has not served the alias.
 func (in *inquiry) keepsAddress(q, target *wire.Query) bool {
-	if !in.address(target.About(target.Name(), dns.TypeA)).proven {
+	if !in.address(target.About(target.Name(), dns.TypeA)).claim.isProven() {
 		return false
 	}
 	found, unsure := in.findAddress(hostScope{none: true}, q)

@@ -113,36 +113,34 @@ func (s *slots) inUse() int {
 
 // admit returns a slot for q, or nil if too many queries wait. q must stay valid until the slot is freed.
 func (s *Server) admit(q *wire.Query, p *plan, now time.Time, c *counters) *reservation {
-	rule := noRule
-	if p.route != nil {
-		rule = p.route.Rule
+	rule, route := noRule, p.Route()
+	if route != nil {
+		rule = route.Rule
 	}
 	own, ousted := s.slots.take(q, rule, s.zones.current().manyRoutes, now)
 	if own == nil || ousted != nil {
 		c.shed.Add(1)
 	}
 	if ousted != nil {
-		s.forwarder.Abandon(*p.route, ousted.q)
+		s.forwarder.Abandon(*route, ousted.q)
 	}
 	return own
 }
 
 // withoutSlot makes the reply that q would get if the other hosts failed.
 func (s *Server) withoutSlot(q *wire.Query, p *plan, out []byte, c *counters) (reply []byte) {
-	if in := p.inquiry; in != nil {
-		in.gaveUp = true
-		if *p = in.plan(q); p.answer != nil {
-			return s.send(q, p.answer, out, time.Now(), c)
-		}
+	if *p = p.GiveUp(q); p.Response() != nil {
+		return s.send(q, p.Response(), out, time.Now(), c)
 	}
-	if p.route != nil {
+	f := p.Forwarding()
+	if f != nil {
 		reply = s.forwarder.Stale(q, out)
 	}
 	if reply == nil {
 		reply = q.Fail(out, dns.RcodeServerFailure, wire.NoEDE)
 	}
-	if p.route != nil {
-		reply = s.orFallback(q, p, reply, out)
+	if f != nil {
+		reply = s.orFallback(q, f, reply, out)
 	}
 	c.reply(reply)
 	return reply

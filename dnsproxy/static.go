@@ -162,15 +162,15 @@ func (d *staticData) exists(name []byte) bool {
 	return full && len(d.reverse[ip]) > 0
 }
 
-// static answers from static data; false: it has no data for the question.
-func (b *build) static(q *wire.Query) (plan, bool) {
-	d := b.set.static
+// fromStatic claims the queries that dns_config.static or a hosts file has data for.
+func fromStatic(r *request) (plan, bool) {
+	b, q, d := &r.build, r.q, r.set.static
 	if n := d.find(q.Name()); n != nil {
 		if p, ok := d.nameAnswer(b, n); ok {
 			return p, true
 		}
 		if q.Labels == 1 || q.Type == dns.TypeA || q.Type == dns.TypeAAAA {
-			return plan{answer: b.nodata()}, true
+			return respond(b.nodata()), true
 		}
 	}
 	if q.Type == dns.TypePTR || q.Type == dns.TypeANY {
@@ -182,18 +182,18 @@ func (b *build) static(q *wire.Query) (plan, bool) {
 				}
 			}
 			a.Lead = len(a.Records)
-			return plan{answer: a}, true
+			return respond(a), true
 		}
 	}
 	tree, at := d.trees.find(q.Name())
 	if tree == nil {
-		return d.dnsmasq.lookup(b, q)
+		return plan{}, false
 	}
 	b.apex = at
 	if len(tree.addrs) == 0 {
-		return plan{answer: b.nxdomain()}, true
+		return respond(b.nxdomain()).matching(tree.text), true
 	}
-	return plan{answer: b.address(d.ttl, tree.addrs...)}, true
+	return respond(b.address(d.ttl, tree.addrs...)).matching(tree.text), true
 }
 
 // nameAnswer has the records of a static name that are of the question's type.
@@ -229,7 +229,7 @@ func (d *staticData) nameAnswer(b *build, n *staticName) (plan, bool) {
 	if packed, ok := wire.AppendName(nil, n.ptr); ok && n.ptr != "" && is(dns.TypePTR) {
 		a.Records = append(a.Records, response.Record{Body: response.NameBody(dns.TypePTR, d.ttl, packed)})
 	}
-	return plan{answer: a}, len(a.Records) > 0
+	return respond(a), len(a.Records) > 0
 }
 
 // hostsEntry is one line of a hosts file.

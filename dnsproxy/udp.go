@@ -45,7 +45,7 @@ func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back soc
 			s.forwarder.Lines().Reply(back, reply)
 		}
 	}
-	if p.route != nil && p.fallback == nil && p.inquiry == nil && s.forwarder.Ask(ctx, *p.route, own, func(reply []byte) {
+	if f := p.Forwarding(); f != nil && f.Fallback == nil && s.forwarder.Ask(ctx, f.Route, own, func(reply []byte) {
 		s.fromUpstream(own, reply, began, c)
 		send(reply)
 	}) {
