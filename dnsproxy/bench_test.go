@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"berth"
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/wire"
@@ -22,9 +23,13 @@ type handler struct {
 	raw []byte
 }
 
-func newHandler(t testing.TB, c *catalog, name string, typ uint16, edns bool) *handler {
+func newHandler(t testing.TB, c *catalog, name string, typ uint16, edns bool, change ...func(*Config)) *handler {
 	t.Helper()
-	s, err := New(Config{Logger: testutil.Logger(t), View: c.view, Forward: forward.Config{Upstreams: []string{"203.0.113.1"}}})
+	cfg := Config{Logger: testutil.Logger(t), View: c.view, Forward: forward.Config{Upstreams: []string{"203.0.113.1"}}}
+	for _, f := range change {
+		f(&cfg)
+	}
+	s, err := New(cfg)
 	testutil.NoError(t, err)
 	m := new(dns.Msg)
 	m.SetQuestion(name, typ)
@@ -143,8 +148,7 @@ func BenchmarkHit(b *testing.B) {
 func BenchmarkRebuild(b *testing.B) {
 	h := newHandler(b, many(200), "big.service.consul.", dns.TypeA, true)
 	for b.Loop() {
-		h.s.zones.versions.All.Add(1)
-		h.s.zones.versions.Of("big").Add(1)
+		h.s.CatalogChanged([]berth.Change{{Service: "big"}})
 		h.once()
 	}
 }

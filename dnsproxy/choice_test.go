@@ -13,9 +13,13 @@ import (
 
 	"berth"
 	"berth/dnsproxy/internal/failoverdc"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/internal/response"
+	"berth/dnsproxy/wire"
 	"berth/internal/choice"
 	"berth/internal/testkit/testutil"
+
+	"github.com/miekg/dns"
 )
 
 // randomInstance has an address and a port of its own. What decides about a whole response is so rare that it comes and
@@ -46,14 +50,24 @@ func randomInstance(r *rand.Rand, dc string, i, size int) *berth.HealthEntry {
 	return e
 }
 
+func tagged(e *berth.HealthEntry, tag string) bool {
+	return tag == "" || slices.Contains(e.Service.Tags, tag)
+}
+
+// serves reports whether DNS may return an instance with the tag.
+func serves(rules choice.Rules, entries []*berth.HealthEntry, tag string) bool {
+	policy := choice.PolicyOf(entries...)
+	return slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool { return tagged(e, tag) && policy.Allows(rules.Health(e)) })
+}
+
 // chosenFor asks package choice alone. It returns addresses, or for SRV ports, and counts the verdicts.
 func chosenFor(s choice.Situation, tag, typ string, seen map[choice.Verdict]int) (data []string, limit int) {
 	entries, rules, node := s.Entries, s.Rules, "n1"
-	if site := s.Site(); site != nil && !losesTag(s, site, tag) {
+	if site := s.Site(); site != nil && (tag == "" || !serves(rules, entries, tag) || serves(rules.Remote(), site.Entries, tag)) {
 		entries, rules, node = site.Entries, rules.Remote(), ""
 	}
 	policy := choice.PolicyOf(entries...)
-	entries = slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool { return !hasTags(e, tag) })
+	entries = slices.DeleteFunc(slices.Clone(entries), func(e *berth.HealthEntry) bool { return !tagged(e, tag) })
 	var list []choice.Candidate
 	for _, e := range entries {
 		c := choice.NewCandidate(e, rules.Health(e), node, berth.Way{})
@@ -96,7 +110,7 @@ func TestChoice_CachedAndPooledResponsesAgreeWithIt(t *testing.T) {
 	seen, failedOver, pooled, cached := map[choice.Verdict]int{}, 0, 0, 0
 	for seed := range 8 {
 		synctest.Test(t, func(t *testing.T) {
-			r, size := rand.New(rand.NewPCG(uint64(seed), 0)), []int{6, poolFrom + 2}[seed%2]
+			r, size := rand.New(rand.NewPCG(uint64(seed), 0)), []int{6, resolve.PoolFrom + 2}[seed%2]
 			now := choice.Situation{Rules: choice.Rules{Hold: 5 * time.Second}}
 			s := newSites(t, holding(now.Rules.Hold))
 			change := func(dc string) {
@@ -137,10 +151,11 @@ func TestChoice_CachedAndPooledResponsesAgreeWithIt(t *testing.T) {
 					failedOver++
 				}
 			}
-			pooled, cached = pooled+len(s.zones.pools.m), cached+int(s.inProcess.zoneHits.Load())
+			pooled += len(s.resolver.Resolve(s.resolver.Settings(), wire.NewQuery(packed("web.service.consul"), dns.TypeSRV)).Response().Pooled)
+			cached += int(s.inProcess.zoneHits.Load())
 		})
 	}
 	if len(seen) < 6 || failedOver == 0 || pooled == 0 || cached == 0 {
-		t.Errorf("too few cases: verdicts %v, %d failed over, %d pools, %d cached", seen, failedOver, pooled, cached)
+		t.Errorf("too few cases: verdicts %v, %d failed over, %d pooled records, %d cached", seen, failedOver, pooled, cached)
 	}
 }

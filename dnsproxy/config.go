@@ -13,6 +13,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/socket"
 	"berth/internal/config"
@@ -125,8 +126,8 @@ type Config struct {
 // What to answer for a service that exists but has no healthy instance.
 const (
 	EmptyNXDOMAIN  = "nxdomain"
-	EmptyNODATA    = emptyNODATA
-	EmptyLastKnown = emptyLastKnown
+	EmptyNODATA    = resolve.EmptyNODATA
+	EmptyLastKnown = resolve.EmptyLastKnown
 )
 
 // When a cut UDP answer carries the TC bit.
@@ -139,7 +140,7 @@ const (
 // Whether the catalog's reverse name of an address comes before the site's.
 const (
 	ReverseFirst    = "first"
-	ReverseFallback = reverseFallback
+	ReverseFallback = resolve.ReverseFallback
 )
 
 // ZoneConfig is how catalog names are answered.
@@ -245,7 +246,7 @@ func (c *Config) Validate() error {
 	}
 	for key, domain := range map[string]string{"domain": z.Domain, "alt_domain": z.AltDomain} {
 		for label := range strings.SplitSeq(strings.ToLower(domain), ".") {
-			if slices.Contains(reservedLabels, label) {
+			if slices.Contains(resolve.ReservedLabels, label) {
 				bad("%s: %q: the label %q has a meaning in DNS names of the catalog", key, domain, label)
 			}
 		}

@@ -243,8 +243,8 @@ func TestNames_FromResolvedsLinkOnlyTargetsAreForwarded(t *testing.T) {
 	s.CatalogChanged([]berth.Change{{Host: "shop.lan."}})
 	link := &wire.Query{Src: netip.AddrPortFrom(hostdns.LinkAddr, 9)}
 
-	below := s.zones.plan(s.zones.current(), link.About(newDomain("none.shop.lan").wire, dns.TypeA))
-	testutil.Equal(t, below.missing() && below.Response().Once, true)
-	alias := link.About(newDomain("shop.lan").wire, dns.TypeA)
-	testutil.Equal(t, s.zones.Await(t.Context(), alias, s.zones.plan(s.zones.current(), alias)).Response().Count(), 2)
+	below := s.resolver.Resolve(s.resolver.Settings(), link.About(packed("none.shop.lan"), dns.TypeA))
+	testutil.Equal(t, below.Response().Rcode == dns.RcodeNameError && below.Response().Once, true)
+	alias := link.About(packed("shop.lan"), dns.TypeA)
+	testutil.Equal(t, s.resolver.Await(t.Context(), alias, s.resolver.Resolve(s.resolver.Settings(), alias)).Response().Count(), 2)
 }

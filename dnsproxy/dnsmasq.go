@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolved"
 	"berth/internal/dropin/dnsmasq"
 )
 
@@ -25,7 +26,7 @@ func (s *Server) sourcesStamp() string {
 // lines add to resolv.conf. If that cannot be read, its servers stay as they are.
 func (s *Server) dnsmasqUpstreams(c *Config) []string {
 	name := c.Forward.ResolvConf
-	if vpn := serversFor(s.links.inUse, "."); vpn != nil || name == "" {
+	if vpn := resolved.ServersFor(s.links.inUse, "."); vpn != nil || name == "" {
 		s.fromResolvConf = vpn
 	} else if data, err := readFile(name, dnsmasq.MaxResolvConf); err == nil {
 		s.fromResolvConf = nameservers(data)

@@ -36,7 +36,7 @@ func TestDomainLoop(t *testing.T) {
 	}
 	use(router.Addr)
 	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
-		if d.zones.loopOf(wire.NewQuery(newDomain("my.test").wire, dns.TypeA)) == nil {
+		if d.resolver.LoopOf(wire.NewQuery(packed("my.test"), dns.TypeA)) == nil {
 			return errors.New("the loop is not known")
 		}
 		return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/dnsproxy/wire"
 )
 
 // catalog is a View that tests change at will.
@@ -140,4 +141,9 @@ func status(st string) func(*berth.HealthEntry) {
 
 func weights(passing, warning int) func(*berth.HealthEntry) {
 	return func(e *berth.HealthEntry) { e.Service.Weights = &berth.Weights{Passing: passing, Warning: warning} }
+}
+
+func packed(name string) []byte {
+	out, _ := wire.PackName(name)
+	return out
 }

@@ -63,7 +63,7 @@ func newSites(t *testing.T, change ...func(*Config)) *sites {
 	var err error
 	s.Server, err = New(cfg)
 	testutil.NoError(t, err)
-	testutil.Start(t, s.zones.Run)
+	testutil.Start(t, s.resolver.Run)
 	return s
 }
 

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/internal/resolved"
 	"berth/internal/dropin/dnsmasq"
 	"berth/internal/host/filewatch"
@@ -35,7 +36,7 @@ func (s *Server) PrepareReload(cfg Config) (apply func(), err error) {
 	return func() { s.apply(cfg, static) }, nil
 }
 
-func (s *Server) apply(cfg Config, static *staticData) {
+func (s *Server) apply(cfg Config, static *resolve.Static) {
 	s.reload.Lock()
 	defer s.reload.Unlock()
 	if s.config.Swap(&cfg).QueryLog != cfg.QueryLog {
@@ -57,7 +58,7 @@ func (s *Server) HostsError() error {
 
 // configure reads the host's resolver settings, hands the upstreams to the forwarder, without this
 // server's own addresses, and replaces the settings. It reports whether the default upstreams changed.
-func (s *Server) configure(c *Config, static *staticData) bool {
+func (s *Server) configure(c *Config, static *resolve.Static) bool {
 	cfg := c.Forward
 	s.links.inUse = s.readLinks(c)
 	explicit := len(cfg.Upstreams) > 0
@@ -68,7 +69,7 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 		cfg.Upstreams = joinUpstreams(s.withoutSelf(cfg.Upstreams), inherited)
 	} else if explicit || cfg.ResolvConf == "" {
 		cfg.Upstreams = s.withoutSelf(cfg.Upstreams)
-	} else if cfg.Upstreams = serversFor(s.links.inUse, "."); cfg.Upstreams == nil {
+	} else if cfg.Upstreams = resolved.ServersFor(s.links.inUse, "."); cfg.Upstreams == nil {
 		cfg.Upstreams = s.readResolvConf(cfg.ResolvConf)
 	}
 	// Recursors stand in for one another, and so do dnsmasq's servers. libc's do not.
@@ -77,13 +78,13 @@ func (s *Server) configure(c *Config, static *staticData) bool {
 	for i := range cfg.Domains {
 		cfg.Domains[i].Servers = s.withoutSelf(cfg.Domains[i].Servers)
 	}
-	set := newSettings(&allOptions{
-		Datacenter: c.Datacenter, Node: c.NodeName, Self: c.AdvertiseAddr, Zone: zoneOptions(c.Zone), Static: static,
+	set := resolve.NewSettings(&resolve.Options{
+		Datacenter: c.Datacenter, Node: c.NodeName, Self: c.AdvertiseAddr, Zone: resolve.Zone(c.Zone), Static: static,
 		Forward: c.Forward, Routes: cfg, Explicit: explicit, Inherited: len(inherited) > 0,
 		Search: searchDomains(cfg.ResolvConf), Links: s.links.inUse,
 	})
-	changed := s.forwarder.Configure(set.routes, c.Cache)
-	s.zones.Configure(set)
+	changed := s.forwarder.Configure(set.Routes, c.Cache)
+	s.resolver.Configure(set)
 	s.setAccess(c)
 	return changed
 }
@@ -185,7 +186,7 @@ func (s *Server) filesChanged() {
 	static, err := s.loadStatic(cfg)
 	if s.hostsErr.Store(&err); err != nil {
 		s.log.Warn("reading hosts files failed, keeping the entries known", "err", err)
-		static = s.zones.current().static
+		static = s.resolver.Settings().Static
 	}
 	if s.configure(cfg, static) {
 		s.log.Info("upstreams changed", "upstreams", s.forwarder.Upstreams())

@@ -20,7 +20,7 @@ func (s *Server) Findings() []problems.Finding {
 	}
 	return slices.Concat(
 		problems.KindReloadFailed.If(err),
-		problems.KindFailoverDenied.If(s.zones.FailoverRefusal()),
+		problems.KindFailoverDenied.If(s.resolver.FailoverRefusal()),
 		problems.KindUpstreamsDown.If(s.upstreamsError()),
 		problems.KindDomainLoop.If(s.loopError()),
 	)
@@ -46,14 +46,14 @@ const loopReported = 15 * time.Minute
 
 // noteLoop leaves out the domains that 0.5.0 may have stored. A stray query must not make such a site fail `berth doctor`.
 func (s *Server) noteLoop(q *wire.Query, now time.Time) {
-	if q.Type == dns.TypeA && s.zones.needsProof(q) && s.zones.loopOf(q) != nil {
+	if q.Type == dns.TypeA && s.resolver.NeedsProof(q) && s.resolver.LoopOf(q) != nil {
 		s.looped.Store(&loopedQuery{q.Clone(), now})
 	}
 }
 
 func (s *Server) loopError() error {
 	if last := s.looped.Load(); last != nil && time.Since(last.at) < loopReported {
-		return s.zones.loopOf(last.q.Clone())
+		return s.resolver.LoopOf(last.q.Clone())
 	}
 	return nil
 }

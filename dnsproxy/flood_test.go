@@ -16,6 +16,7 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolve"
 	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
@@ -144,10 +145,10 @@ func TestForwarder_TopOfTheTree(t *testing.T) {
 // TestZone_TooManyInstances limits the answers for a service with far too many instances.
 func TestZone_TooManyInstances(t *testing.T) {
 	testutil.Long(t)
-	c := many(maxInstances + 500)
+	c := many(resolve.MaxInstances + 500)
 	s := start(t, c, func(cfg *Config) { cfg.Limits.TCPConns = 4 })
 	m := ask(t, s, "big.service.consul", "A", "tcp")
-	if n := len(m.Answer); n < 4000 || n > maxInstances {
+	if n := len(m.Answer); n < 4000 || n > resolve.MaxInstances {
 		t.Fatalf("%d records", n)
 	}
 	m = ask(t, s, "big.service.consul", "A", "edns=4096")

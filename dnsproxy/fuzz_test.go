@@ -9,6 +9,7 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -70,7 +71,7 @@ func FuzzFiles(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		list, _ := parseHosts(data)
-		newStatic(&staticOptions{Expand: "lan"}, list)
+		resolve.NewStatic(&resolve.StaticOptions{Expand: "lan"}, list)
 		for _, ap := range nameservers(data) {
 			e, err := forward.ParseEndpoint(ap)
 			if err != nil || e.AddrPort.String() != ap || strings.ContainsFunc(ap, unicode.IsControl) {

@@ -14,6 +14,7 @@ import (
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
 	"berth/dnsproxy/internal/recent"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/wire"
 	"berth/internal/domains"
 	"berth/internal/host/hostdns"
@@ -53,7 +54,7 @@ func TestGiveWay_ALiveNameOutlastsTheDroppingOfZones(t *testing.T) {
 	d := newOwnDomain(t, publicZone(t, "shop.example.test. 600 A 192.0.2.1"), func(c *Config) { c.AllowHosts = []string{"test"} })
 	d.want("shop.example.test", "A", "192.0.2.1")
 	d.run("shop", names("shop.example.test."))
-	for i := range 2 * spareZones {
+	for i := range 2 * resolve.SpareZones {
 		d.run("job", names(fmt.Sprintf("a.job%d.test.", i)))
 	}
 	d.want("shop.example.test", "A", "10.0.0.1")
@@ -66,7 +67,7 @@ func TestGiveWay_AProposalStandsInOnlyWhileTheUpstreamFails(t *testing.T) {
 	d.run(wiki, label(proxied.Partly))
 	d.want(wiki, "A", "10.0.0.1")
 	u.Behave(func(dns.ResponseWriter, *dns.Msg) bool { return false })
-	d.forwarder.Purge(newDomain("my.test").wire) // as when the cached failure expires
+	d.forwarder.Purge(packed("my.test")) // as when the cached failure expires
 	d.want(wiki, "A", "192.0.2.1")
 }
 
@@ -87,7 +88,7 @@ func TestGiveWay_ADomainLoopIsNoProblemAQuarterHourAfterItsLastFailure(t *testin
 	cfg.Forward = forward.Config{Upstreams: []string{router.Addr}, Policy: forward.PolicySequential, Timeout: time.Minute}
 	testutil.NoError(t, d.Reload(cfg))
 	testutil.Eventually(t, 10*time.Second, 10*time.Millisecond, func() error {
-		if d.zones.loopOf(wire.NewQuery(newDomain("my.test").wire, dns.TypeA)) == nil {
+		if d.resolver.LoopOf(wire.NewQuery(packed("my.test"), dns.TypeA)) == nil {
 			return errors.New("the loop is not known")
 		}
 		return nil

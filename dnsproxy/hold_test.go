@@ -95,11 +95,10 @@ func (s skewed) Now() time.Time { return time.Now().Add(s.by) }
 
 func TestHold_CountsOnTheLeadersClock(t *testing.T) {
 	const by = -24 * time.Hour
-	b := &build{set: &settings{}, zones: &zones{view: func() catalogView { return skewed{newCatalog(), by} }}}
-	b.set.zone.HoldLastHealthy = time.Hour
+	s := start(t, newCatalog(), holding(time.Hour), func(c *Config) { c.View = func() View { return skewed{newCatalog(), by} } })
 	for since, want := range map[time.Duration]choice.Health{-by: choice.Held, -by + 2*time.Hour: choice.Unhealthy} {
-		e := &berth.HealthEntry{}
+		e := &berth.HealthEntry{Node: &berth.Node{Name: "n1"}}
 		failing("http", berth.OutputTimedOut, since)(e)
-		testutil.Equal(t, b.rules().Health(e), want)
+		testutil.Equal(t, s.Situation(t.Context(), "web", nil).Rules.Health(e), want)
 	}
 }

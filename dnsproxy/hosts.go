@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/wire"
 	"berth/internal/dropin/dnsmasq"
 )
@@ -23,7 +24,7 @@ const (
 )
 
 // parseHosts reads lines of an address and its names, and counts entries that are not of that form.
-func parseHosts(data []byte) (out []hostsEntry, bad int) {
+func parseHosts(data []byte) (out []resolve.HostsEntry, bad int) {
 	for len(data) > 0 {
 		var line []byte
 		line, data, _ = bytes.Cut(data, []byte("\n"))
@@ -37,10 +38,10 @@ func parseHosts(data []byte) (out []hostsEntry, bad int) {
 			bad++
 			continue
 		}
-		h := hostsEntry{ip: ip}
+		h := resolve.HostsEntry{IP: ip}
 		for _, name := range f[1:] {
 			if packed, ok := wire.PackName(name); ok && len(packed) > 1 {
-				h.names = append(h.names, name)
+				h.Names = append(h.Names, name)
 			} else {
 				bad++
 			}
@@ -110,12 +111,12 @@ func tryOpen(name string) error {
 }
 
 // readHosts reads all hosts files; a missing file is empty.
-func (s *Server) readHosts(paths []string) ([]hostsEntry, error) {
+func (s *Server) readHosts(paths []string) ([]resolve.HostsEntry, error) {
 	files := hostsFiles(paths)
 	if err := checkHostsFiles(files); err != nil {
 		return nil, err
 	}
-	var all []hostsEntry
+	var all []resolve.HostsEntry
 	for _, name := range files {
 		data, err := readFile(name, maxFile)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -135,24 +136,24 @@ func (s *Server) readHosts(paths []string) ([]hostsEntry, error) {
 }
 
 // loadStatic reads the hosts files, and builds the static data of berth's and dnsmasq's options.
-func (s *Server) loadStatic(c *Config) (*staticData, error) {
+func (s *Server) loadStatic(c *Config) (*resolve.Static, error) {
 	hosts, err := s.readHosts(c.Static.HostsFiles)
 	if err != nil {
 		return nil, err
 	}
 	own := &c.Static
-	records := staticOptions{
+	records := resolve.StaticOptions{
 		Hosts: own.Hosts, Addresses: own.Addresses, CNAMEs: own.CNAMEs, PTRs: own.PTRs, TXTs: own.TXTs, Expand: own.Expand, TTL: own.TTL,
 	}
 	for _, srv := range own.SRVs {
-		records.SRVs = append(records.SRVs, staticSRV(srv))
+		records.SRVs = append(records.SRVs, resolve.SRV(srv))
 	}
-	static := newStatic(&records, hosts)
+	static := resolve.NewStatic(&records, hosts)
 	if c.Dnsmasq != nil {
 		if hosts, err = s.readHosts(c.Dnsmasq.HostsFiles); err != nil {
 			return nil, err
 		}
-		static.addDnsmasq(c.Dnsmasq, hosts)
+		static.AddDnsmasq(c.Dnsmasq, hosts)
 	}
 	return static, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/testkit/testutil"
@@ -41,7 +42,7 @@ func TestStatic_MoreAddressesThanAMessageHolds(t *testing.T) {
 	} {
 		s := start(t, sample(), config)
 		name, _ := wire.PackName("big.lan")
-		a := s.zones.plan(s.zones.set.Load(), wire.NewQuery(name, dns.TypeA)).Response()
+		a := s.resolver.Resolve(s.resolver.Settings(), wire.NewQuery(name, dns.TypeA)).Response()
 		testutil.Equal(t, a.Count(), response.MaxRecords)
 		seen, highest := map[string]bool{}, netip.Addr{}
 		for _, rr := range ask(t, s, "big.lan", "A", "tcp").Answer {
@@ -58,9 +59,9 @@ func TestStatic_MoreAddressesThanAMessageHolds(t *testing.T) {
 }
 
 func TestDnsmasq_GlueIsBounded(t *testing.T) {
-	s := start(t, sample(), withDnsmasq(t, numbered(maxGlue+1, "host-record=big.lan,%[1]s")+"srv-host=_a._tcp.lan,big.lan"))
+	s := start(t, sample(), withDnsmasq(t, numbered(resolve.MaxGlue+1, "host-record=big.lan,%[1]s")+"srv-host=_a._tcp.lan,big.lan"))
 	extra := ask(t, s, "_a._tcp.lan", "SRV", "tcp").Extra
-	testutil.Equal(t, strings.Count(fmt.Sprint(extra), "\tA\t"), maxGlue)
+	testutil.Equal(t, strings.Count(fmt.Sprint(extra), "\tA\t"), resolve.MaxGlue)
 }
 
 // BenchmarkLoad shows that ten times the lines take about ten times as long, whatever they share.

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"berth"
+	"berth/dnsproxy/internal/resolve"
 	"berth/internal/testkit/testutil"
 )
 
 func TestLastKnown_FollowsTheBridges(t *testing.T) {
-	for _, replicas := range []int{1, poolFrom} {
+	for _, replicas := range []int{1, resolve.PoolFrom} {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) { lastKnownFollowsTheBridges(t, replicas) })
 	}
 }

@@ -3,6 +3,7 @@ package dnsproxy
 import (
 	"time"
 
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
 	"berth/internal/lookups"
@@ -16,7 +17,7 @@ func (s *Server) Lookups() *lookups.Table { return &s.lookups }
 // markLookup works out what a new response means for the table, so that a cached one need not. a may be nil.
 func (s *Server) markLookup(q *wire.Query, a *response.Response) {
 	if a != nil && s.lookups.On() {
-		s.zones.markLookup(q, a)
+		s.resolver.MarkLookup(q, a)
 	}
 }
 
@@ -31,7 +32,7 @@ func (s *Server) noteLookup(q *wire.Query, a *response.Response, now time.Time, 
 	case !s.records(q, c):
 	case a.Lookup.Result != 0:
 		s.lookups.Note(q.Src.Addr().Unmap(), q.Name(), a.Lookup, now, func() lookups.Subject {
-			subject, _ := s.zones.subject(q, a)
+			subject, _ := s.resolver.Subject(q, a)
 			return subject
 		})
 	case a.Count() > 0:
@@ -50,7 +51,7 @@ func (s *Server) noteForwarded(q *wire.Query, reply []byte, now time.Time, c *co
 }
 
 // noteFallback counts a single label that the LAN does not know either. It returns reply.
-func (s *Server) noteFallback(q *wire.Query, f *forwarding, reply []byte, now time.Time, c *counters) []byte {
+func (s *Server) noteFallback(q *wire.Query, f *resolve.Forwarding, reply []byte, now time.Time, c *counters) []byte {
 	if f.Fallback != nil && reply[3]&0xf == dns.RcodeNameError {
 		s.noteLookup(q, f.Fallback, now, c)
 	}

@@ -152,8 +152,9 @@ func TestLookups_ServiceRemovedWhileAFailoverChanges(t *testing.T) {
 }
 
 func TestLookups_ProjectsOwnNameIsNotRecorded(t *testing.T) {
-	h := newHandler(t, sample(), "paymnt.short.consul.", dns.TypeA, false).from("172.17.0.9:4000")
-	h.s.zones.projectOf = func(netip.Addr, string) (string, bool) { return "shop", false }
+	h := newHandler(t, sample(), "paymnt.short.consul.", dns.TypeA, false, func(c *Config) {
+		c.ProjectOf = func(netip.Addr, string) (string, bool) { return "shop", false }
+	}).from("172.17.0.9:4000")
 	h.once()
 	testutil.Equal(t, recorded(h.s), "")
 }

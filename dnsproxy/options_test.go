@@ -261,16 +261,6 @@ func TestServer_Stats(t *testing.T) {
 	testutil.Equal(t, st.BoundAddresses, s.Addrs())
 }
 
-func TestReverse_Names(t *testing.T) {
-	for _, text := range []string{"10.0.0.1", "192.168.254.3", "2001:db8::42", "::1"} {
-		want := netip.MustParseAddr(text)
-		got, full, ok := reverseAddr(reverseName(want))
-		if got != want || !full || !ok {
-			t.Errorf("%s became %v", want, got)
-		}
-	}
-}
-
 // TestServer_OptionalAddrs_InterfaceName binds the addresses of an interface that is given by name.
 func TestServer_OptionalAddrs_InterfaceName(t *testing.T) {
 	port := testutil.FreePort(t)

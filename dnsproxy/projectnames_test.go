@@ -10,6 +10,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/dnstest"
+	"berth/dnsproxy/internal/resolve"
 	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
@@ -47,14 +48,13 @@ func TestSearchDomain_NamesServices(t *testing.T) {
 		testutil.Equal(t, name+" "+addressesFor(t, s, "127.0.0.1", name+".short.consul"), name+" "+want)
 	}
 	testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "short.consul"), "NOERROR")
-	testutil.Equal(t, parseCatalogName([]string{"web", "service", "short"}).dc, "short")
 }
 
 func TestSearchDomain_TagOfAServiceNamedLikeAKeyword(t *testing.T) {
 	c := newCatalog()
 	c.node("n1", "10.0.0.1")
 	s := start(t, c, func(cfg *Config) { cfg.Remote = &fakeRemote{catalog: newCatalog()} })
-	for _, service := range reservedLabels {
+	for _, service := range resolve.ReservedLabels {
 		name := "blue." + service + ".short.consul"
 		testutil.Equal(t, name+" "+addressesFor(t, s, "127.0.0.1", name), name+" NXDOMAIN")
 		c.add("n1", service, "10.1.0.1", 80, tags("blue"))
@@ -128,7 +128,7 @@ func TestBridges_AnswersFollowThem(t *testing.T) {
 	}
 	add("small", "172.18.0.2")
 	add("large", "172.30.0.2")
-	for i := range poolFrom {
+	for i := range resolve.PoolFrom {
 		add("large", fmt.Sprint("172.18.0.", i+3))
 	}
 	var bridges atomic.Pointer[berth.Bridges]
@@ -137,7 +137,7 @@ func TestBridges_AnswersFollowThem(t *testing.T) {
 	for range 2 {
 		bridges.Store(nil)
 		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "small.service.consul"), "172.18.0.2")
-		testutil.Equal(t, len(strings.Fields(addressesFor(t, s, "127.0.0.1", "large.service.consul"))), poolFrom+1)
+		testutil.Equal(t, len(strings.Fields(addressesFor(t, s, "127.0.0.1", "large.service.consul"))), resolve.PoolFrom+1)
 		bridges.Store(&berth.Bridges{List: []berth.Bridge{{ID: "near", Name: "blog", Subnet: subnet, Range: subnet}}})
 		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "small.service.consul"), "NXDOMAIN")
 		testutil.Equal(t, addressesFor(t, s, "127.0.0.1", "large.service.consul"), "172.30.0.2")

@@ -9,6 +9,7 @@ import (
 
 	"berth"
 	"berth/dnsproxy/dnstest"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/wire"
 	"berth/internal/domains"
 	"berth/internal/proxied"
@@ -167,7 +168,10 @@ func TestProposed_AndClaims(t *testing.T) {
 func TestProposed_UpstreamTrouble(t *testing.T) {
 	t.Parallel()
 	u := dnstest.NewUpstream(t, testSOA, wiki+". A 192.0.2.1")
-	u.Behave(func(dns.ResponseWriter, *dns.Msg) bool { time.Sleep(lanTimeout + 100*time.Millisecond); return false })
+	u.Behave(func(dns.ResponseWriter, *dns.Msg) bool {
+		time.Sleep(resolve.LANTimeout + 100*time.Millisecond)
+		return false
+	})
 	d := newOwnDomain(t, upstreams(u))
 	d.run(wiki, label(proxied.Partly))
 	d.want(wiki, "A", "192.0.2.1")

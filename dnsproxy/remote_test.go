@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"berth"
@@ -99,25 +100,29 @@ func TestRemote_Answers(t *testing.T) {
 }
 
 func TestRemote_KeepsLastAnswer(t *testing.T) {
-	r := dc2()
-	s := start(t, sample(), func(c *Config) { c.Remote = r })
-	r.fail(errors.New("link is down"))
-	m := ask(t, s, "web.service.dc2.consul", "A", "edns=1232")
-	testutil.Equal(t, m.Rcode, dns.RcodeServerFailure)
-	r.fail(nil)
-	want := Case{"web.service.dc2.consul", "A", "NOERROR aa\nan web.service.dc2.consul. 0 A 10.2.0.1"}
-	want.check(t, s)
-	r.fail(errors.New("link is down"))
-	for k, n := range s.zones.remotes.m {
-		_ = s.zones.remotes.refresh(context.Background(), k, n)
-	}
-	want.check(t, s)
-	r.fail(nil)
-	r.catalog.add("m2", "web", "", 81)
-	for k, n := range s.zones.remotes.inUse(time.Now()) {
-		testutil.NoError(t, s.zones.remotes.refresh(context.Background(), k, n))
-	}
-	testutil.Equal(t, len(ask(t, s, "web.service.dc2.consul", "A").Answer), 2)
+	synctest.Test(t, func(t *testing.T) {
+		r := dc2()
+		s := newHandler(t, sample(), "web.", dns.TypeA, false, func(c *Config) { c.Remote = r }).s
+		testutil.Start(t, s.resolver.Run)
+		want := func(status string, records int) {
+			t.Helper()
+			got, err := s.Resolve(t.Context(), "web.service.dc2.consul", "A")
+			testutil.NoError(t, err)
+			testutil.Equal(t, []any{got.Status, len(got.Answers)}, []any{status, records})
+		}
+		const refreshes = 6 * time.Second // simulated
+		r.fail(errors.New("link is down"))
+		want("SERVFAIL", 0)
+		r.fail(nil)
+		want("NOERROR", 1)
+		r.fail(errors.New("link is down"))
+		time.Sleep(refreshes)
+		want("NOERROR", 1)
+		r.fail(nil)
+		r.catalog.add("m2", "web", "", 81)
+		time.Sleep(refreshes)
+		want("NOERROR", 2)
+	})
 }
 
 func TestRemote_HotNameIsAnsweredWithoutAsking(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
-	"berth/dnsproxy/internal/resolved"
 	"berth/internal/testkit/testutil"
 )
 
@@ -62,12 +61,6 @@ func TestTwin_CatalogNameWithAContainersSearchDomain(t *testing.T) {
 		expectFor(t, s, inContainerIP, "A", wildcardIP, "theirs.service.consul.other.example")
 		expectFor(t, s, "169.254.53.1", "A", wildcardIP, "pay.service.consul.other.example") // the host, at its second server
 	}
-}
-
-func TestSearchSuffix_OfALink(t *testing.T) {
-	link := resolved.Link{Servers: []string{"127.0.0.1:1"}, Domains: []string{"VPN.example"}}
-	s := newSite(&forward.Config{}, false, nil, []resolved.Link{link})
-	testutil.Equal(t, s.search[string(newDomain("vpn.example").wire)], true)
 }
 
 func TestSearchSuffix_TheOperatorsNamesStay(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"berth"
 	"berth/dnsproxy/dnstest"
 	"berth/dnsproxy/forward"
-	"berth/dnsproxy/wire"
 	"berth/internal/testkit/testutil"
 
 	"github.com/miekg/dns"
@@ -69,21 +68,6 @@ func TestSite_StrictOptions(t *testing.T) {
 	}
 	testutil.Equal(t, lan.Queries.Load(), int64(0))
 	testutil.Equal(t, result(t, s, "api.cloud.internal", "A"), "NOERROR")
-}
-
-func TestSite_PublicUpstreamsSeeNoPrivateNames(t *testing.T) {
-	const public = "203.0.113.53:53"
-	testutil.Equal(t, onLAN([]string{public, "10.0.0.2", "100.100.100.100"}),
-		[]string{"10.0.0.2", "100.100.100.100"})
-	s := newSite(&forward.Config{Upstreams: []string{public}}, false, nil, nil)
-	for _, text := range []string{"nas", "lan", "3.0.7.10.in-addr.arpa", "printer.local"} {
-		name, _ := wire.PackName(text)
-		if _, ok := s.privateRule(name); ok {
-			t.Errorf("%s is forwarded", text)
-		}
-	}
-	r, _ := zoneOf(s.rules, newDomain("printer.local").wire)
-	testutil.Equal(t, r == nil, true)
 }
 
 func TestSite_CatalogComesFirst(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"berth/dnsproxy/forward"
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/wire"
 
 	"github.com/miekg/dns"
@@ -112,12 +113,12 @@ func (s *slots) inUse() int {
 }
 
 // admit returns a slot for q, or nil if too many queries wait. q must stay valid until the slot is freed.
-func (s *Server) admit(q *wire.Query, p *plan, now time.Time, c *counters) *reservation {
+func (s *Server) admit(q *wire.Query, p *resolve.Plan, now time.Time, c *counters) *reservation {
 	rule, route := noRule, p.Route()
 	if route != nil {
 		rule = route.Rule
 	}
-	own, ousted := s.slots.take(q, rule, s.zones.current().manyRoutes, now)
+	own, ousted := s.slots.take(q, rule, s.resolver.Settings().ManyRoutes, now)
 	if own == nil || ousted != nil {
 		c.shed.Add(1)
 	}
@@ -128,7 +129,7 @@ func (s *Server) admit(q *wire.Query, p *plan, now time.Time, c *counters) *rese
 }
 
 // withoutSlot makes the reply that q would get if the other hosts failed.
-func (s *Server) withoutSlot(q *wire.Query, p *plan, out []byte, c *counters) (reply []byte) {
+func (s *Server) withoutSlot(q *wire.Query, p *resolve.Plan, out []byte, c *counters) (reply []byte) {
 	if *p = p.GiveUp(q); p.Response() != nil {
 		return s.send(q, p.Response(), out, time.Now(), c)
 	}

@@ -122,7 +122,7 @@ type Stats struct {
 // Stats gives the present counts.
 func (s *Server) Stats() Stats {
 	st := Stats{
-		Stats: s.forwarder.Stats(), InFlight: s.slots.inUse(), TCPConns: s.conns.size(), Answers: s.answers.Len(),
+		Stats: s.forwarder.Stats(), InFlight: s.slots.inUse(), TCPConns: s.conns.size(), Answers: s.responses.Len(),
 		QueryLogLost: s.queryLog.dropped.Load(), BoundAddresses: s.Addrs(), SocketDrops: socket.Drops(s.listeners.list()),
 		Waits: map[string]Waits{"upstream": s.stats.upstream.read(), "elsewhere": s.stats.elsewhere.read()},
 	}

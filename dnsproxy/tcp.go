@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 )
@@ -147,7 +148,7 @@ func (t *tcpConn) answerArrived(ctx context.Context) bool {
 }
 
 // askOthers starts to answer a query that needs other hosts. It waits while tcpParallel others do.
-func (t *tcpConn) askOthers(ctx context.Context, q *wire.Query, p *plan) {
+func (t *tcpConn) askOthers(ctx context.Context, q *wire.Query, p *resolve.Plan) {
 	t.slots <- struct{}{}
 	t.s.conns.busy(t)
 	t.later.Go(func() {
@@ -182,7 +183,7 @@ func (s *Server) answerWhole(ctx context.Context, src netip.AddrPort, msg []byte
 }
 
 // awaitOthers makes the reply to a query that needs other hosts.
-func (s *Server) awaitOthers(ctx context.Context, q *wire.Query, p *plan, c *counters) []byte {
+func (s *Server) awaitOthers(ctx context.Context, q *wire.Query, p *resolve.Plan, c *counters) []byte {
 	held := s.admit(q, p, time.Now(), c)
 	if held == nil {
 		return s.withoutSlot(q, p, nil, c)

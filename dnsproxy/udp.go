@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
 )
@@ -27,13 +28,13 @@ func (s *Server) serveUDP(ctx context.Context, r *socket.Reader) {
 }
 
 // respondGuarded is respond, with SERVFAIL after a panic.
-func (s *Server) respondGuarded(q *wire.Query, raw, out []byte, c *counters) (reply []byte, later *plan) {
+func (s *Server) respondGuarded(q *wire.Query, raw, out []byte, c *counters) (reply []byte, later *resolve.Plan) {
 	defer s.guard(q, out, &reply, c)
 	return s.respond(q, raw, out, c)
 }
 
 // askOthers starts to answer a question that needs other hosts, and does not wait; false: too many questions wait already.
-func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back socket.Return, c *counters) bool {
+func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *resolve.Plan, back socket.Return, c *counters) bool {
 	own, began := q.Clone(), time.Now()
 	held := s.admit(own, p, began, c)
 	if held == nil {
@@ -56,7 +57,7 @@ func (s *Server) askOthers(ctx context.Context, q *wire.Query, p *plan, back soc
 }
 
 // laterGuarded is respondLater, with SERVFAIL after a panic.
-func (s *Server) laterGuarded(ctx context.Context, q *wire.Query, p *plan, c *counters) (reply []byte) {
+func (s *Server) laterGuarded(ctx context.Context, q *wire.Query, p *resolve.Plan, c *counters) (reply []byte) {
 	out := make([]byte, 0, min(q.Limit, 4096))
 	defer s.guard(q, out, &reply, c)
 	return s.respondLater(ctx, q, p, out, c)

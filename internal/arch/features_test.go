@@ -75,6 +75,9 @@ var siblings = map[string]map[string][]string{
 		"kvcmd":      {"cli", "inventory", "kvlock", "proctree"},
 		"servicecmd": {"cli", "aclview", "inventory"},
 	},
+	"dnsproxy": {
+		"resolve": {"response", "failoverdc", "recent", "records", "resolved"},
+	},
 	"daemon": {
 		"dnsview":    {"agenttoken"},
 		"explainer":  {"hostclaims"},
@@ -145,7 +148,7 @@ func TestFeatures_KeepTheRootsSmall(t *testing.T) {
 	for _, s := range sources(t) {
 		files[s.dir]++
 	}
-	for dir, most := range map[string]int{"store": 55, "httpapi": 30, "cmd/berth": 15, "daemon": 22} {
+	for dir, most := range map[string]int{"store": 55, "httpapi": 30, "cmd/berth": 15, "daemon": 22, "dnsproxy": 30} {
 		if files[dir] > most {
 			t.Errorf("%s has %d source files, %d is the limit: a feature is a package in %[1]s/internal", dir, files[dir], most)
 		}

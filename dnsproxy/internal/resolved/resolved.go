@@ -169,3 +169,16 @@ func parse(out []byte) ([]indexedLink, error) {
 	}
 	return links, nil
 }
+
+// ServersFor returns the servers of all links with a domain. A full-tunnel VPN has ".".
+func ServersFor(links []Link, domain string) (servers []string) {
+	for _, l := range links {
+		has := slices.ContainsFunc(l.Domains, func(d string) bool { return strings.EqualFold(d, domain) })
+		for _, server := range l.Servers {
+			if has && !slices.Contains(servers, server) {
+				servers = append(servers, server)
+			}
+		}
+	}
+	return servers
+}
