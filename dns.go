@@ -6,6 +6,8 @@ type Resolution struct {
 	Type    string // A, SRV ...
 	Status  string // NOERROR, NXDOMAIN ...
 	Answers []DNSRecord
+
+	Decision *Decision `json:",omitempty"` // only on request
 }
 
 // DNSRecord is one record of an answer.
@@ -41,3 +43,41 @@ const (
 	FromSiteDomain     DNSSource = "site-domain"
 	FromUpstream       DNSSource = "upstream"
 )
+
+// Decision says why an agent's DNS has responded as it did. Summary and Detail are for people.
+type Decision struct {
+	Source  DNSSource // the first that has claimed the name
+	Summary string    // what that source is
+	Match   string    `json:",omitempty"` // the domain, host name or wildcard by which it has claimed the name
+
+	Service    string   `json:",omitempty"` // whose instances the response is about
+	Datacenter string   `json:",omitempty"` // of those instances
+	Upstreams  []string `json:",omitempty"` // to which the name is forwarded
+
+	// LeftAlone is a container's host name or wildcard that matches too, but does not decide.
+	LeftAlone string    `json:",omitempty"`
+	Reason    DNSReason `json:",omitempty"`
+	Detail    string    `json:",omitempty"` // Reason in words
+}
+
+// DNSReason says why a response is not simply what its source has for the name.
+type DNSReason string
+
+// The values of DNSReason. The last three say why Decision.LeftAlone does not decide.
+const (
+	DNSUnavailable  DNSReason = "unavailable"
+	DNSNotForwarded DNSReason = "not-forwarded"
+	DNSNoInstance   DNSReason = "no-healthy-instance"
+	DNSFailedOver   DNSReason = "failed-over"
+	DNSReserved     DNSReason = "reserved"
+	DNSProposed     DNSReason = "proposed"
+	DNSHidden       DNSReason = "hidden"
+	DNSPartialProof DNSReason = "partial-proof"
+	DNSUnproven     DNSReason = "unproven"
+)
+
+// LeavesAlone reports whether a container's host name or wildcard keeps an address that it has elsewhere, or would if
+// the upstreams responded. It is false without a Decision.
+func (r Resolution) LeavesAlone(name string) bool {
+	return r.Decision != nil && r.Decision.LeftAlone == name && (len(r.Answers) > 0 || r.Status == "SERVFAIL")
+}

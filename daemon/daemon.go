@@ -476,6 +476,9 @@ func (d *daemon) apiConfig() httpapi.Config {
 	c.Resolve = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
 		return d.dns.Resolve(ctx, name, recordType) // made after the API
 	}
+	c.ExplainName = func(ctx context.Context, name, recordType string) (berth.Resolution, error) {
+		return d.dns.Explain(ctx, name, recordType)
+	}
 	c.DNSListeners = func() ([]string, bool) {
 		addrs := d.dns.Addrs()
 		return addrs, d.listeners.ServesHost() && doctor.UsesAgent(new(hostdns.Host), addrs)

@@ -170,7 +170,7 @@ func TestAnswer_Networks(t *testing.T) {
 		{"10.0.0.7", "published", "SRV", "0a000001.addr.dc1.consul.:32768 0a000002.addr.dc1.consul.:32768"},
 	} {
 		question, _ := dnstest.Message(x.name+".service.consul", x.typ).Pack()
-		reply := s.answerWhole(context.Background(), netip.AddrPortFrom(netip.MustParseAddr(x.client), 5353), question, s.inProcess)
+		reply := s.answerTCP(context.Background(), netip.AddrPortFrom(netip.MustParseAddr(x.client), 5353), question, s.inProcess)
 		if got := strings.Join(answers(reply), " "); got != x.want {
 			t.Errorf("%s gets %s for %s %s, want %s", x.client, got, x.name, x.typ, x.want)
 		}

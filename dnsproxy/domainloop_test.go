@@ -26,7 +26,7 @@ func TestDomainLoop(t *testing.T) {
 			return false
 		}
 		raw, _ := r.Pack()
-		_, _ = w.Write(d.answerWhole(t.Context(), netip.MustParseAddrPort("127.0.0.9:5353"), raw, d.inProcess))
+		_, _ = w.Write(d.answerTCP(t.Context(), netip.MustParseAddrPort("127.0.0.9:5353"), raw, d.inProcess))
 		return true
 	})
 	use := func(upstreams ...string) {

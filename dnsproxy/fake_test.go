@@ -1,6 +1,7 @@
 package dnsproxy
 
 import (
+	"context"
 	"iter"
 	"net/netip"
 	"slices"
@@ -146,4 +147,10 @@ func weights(passing, warning int) func(*berth.HealthEntry) {
 func packed(name string) []byte {
 	out, _ := wire.PackName(name)
 	return out
+}
+
+// answerTCP returns the reply to a message that a client has sent over TCP.
+func (s *Server) answerTCP(ctx context.Context, src netip.AddrPort, msg []byte, c *counters) []byte {
+	reply, _ := s.answerWhole(ctx, &wire.Query{Src: src, TCP: true}, msg, c)
+	return reply
 }

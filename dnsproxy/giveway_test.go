@@ -81,7 +81,7 @@ func TestGiveWay_ADomainLoopIsNoProblemAQuarterHourAfterItsLastFailure(t *testin
 			return false
 		}
 		raw, _ := r.Pack()
-		_, _ = w.Write(d.answerWhole(t.Context(), netip.MustParseAddrPort("127.0.0.9:5353"), raw, d.inProcess))
+		_, _ = w.Write(d.answerTCP(t.Context(), netip.MustParseAddrPort("127.0.0.9:5353"), raw, d.inProcess))
 		return true
 	})
 	cfg := *d.config.Load()

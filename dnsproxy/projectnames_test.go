@@ -22,7 +22,7 @@ func addressesFor(t *testing.T, s *Server, client, name string) string {
 	query, _ := dnstest.Message(name, "A").Pack()
 	var m dns.Msg
 	from := netip.AddrPortFrom(netip.MustParseAddr(client), 5353)
-	testutil.NoError(t, m.Unpack(s.answerWhole(t.Context(), from, query, s.inProcess)))
+	testutil.NoError(t, m.Unpack(s.answerTCP(t.Context(), from, query, s.inProcess)))
 	var found []string
 	for _, rr := range m.Answer {
 		found = append(found, rr.(*dns.A).A.String())

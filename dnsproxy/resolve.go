@@ -7,9 +7,10 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/miekg/dns"
-
 	"berth"
+	"berth/dnsproxy/wire"
+
+	"github.com/miekg/dns"
 )
 
 // thisHost is the client of questions that come from this process.
@@ -18,6 +19,15 @@ var thisHost = netip.MustParseAddrPort("127.0.0.1:53")
 // Resolve answers a question as a program on this host gets it answered over TCP, without a socket. Without a type the
 // answer has addresses: A records, or AAAA records when there are no others. An IP address stands for its reverse name.
 func (s *Server) Resolve(ctx context.Context, name, recordType string) (berth.Resolution, error) {
+	return s.resolveName(ctx, name, recordType, false)
+}
+
+// Explain is Resolve with the Decision behind the response.
+func (s *Server) Explain(ctx context.Context, name, recordType string) (berth.Resolution, error) {
+	return s.resolveName(ctx, name, recordType, true)
+}
+
+func (s *Server) resolveName(ctx context.Context, name, recordType string, explain bool) (berth.Resolution, error) {
 	types := []uint16{dns.TypeA, dns.TypeAAAA}
 	if recordType != "" {
 		t, ok := dns.StringToType[strings.ToUpper(recordType)]
@@ -33,22 +43,23 @@ func (s *Server) Resolve(ctx context.Context, name, recordType string) (berth.Re
 		return berth.Resolution{}, berth.Invalid(fmt.Sprintf("%q is no domain name", name))
 	}
 	name = dns.Fqdn(name)
-	out, err := s.resolve(ctx, name, types[0])
+	out, err := s.resolve(ctx, name, types[0], explain)
 	if err == nil && len(out.Answers) == 0 && len(types) > 1 {
-		if other, err := s.resolve(ctx, name, types[1]); err == nil && len(other.Answers) > 0 {
+		if other, err := s.resolve(ctx, name, types[1], explain); err == nil && len(other.Answers) > 0 {
 			return other, nil
 		}
 	}
 	return out, err
 }
 
-func (s *Server) resolve(ctx context.Context, name string, t uint16) (berth.Resolution, error) {
+func (s *Server) resolve(ctx context.Context, name string, t uint16, explain bool) (berth.Resolution, error) {
 	out := berth.Resolution{Name: name, Type: dns.TypeToString[t], Answers: []berth.DNSRecord{}}
 	question, err := new(dns.Msg).SetQuestion(name, t).Pack()
 	if err != nil {
 		return out, berth.Invalid(fmt.Sprintf("%q cannot be asked: %v", name, err))
 	}
-	reply := s.answerWhole(ctx, thisHost, question, s.inProcess)
+	q, set := &wire.Query{Src: thisHost, TCP: true}, s.resolver.Settings()
+	reply, plan := s.answerWhole(ctx, q, question, s.inProcess)
 	if reply == nil {
 		return out, errors.New("DNS does not answer this host: dns_config.allow_from has no 127.0.0.1")
 	}
@@ -57,6 +68,12 @@ func (s *Server) resolve(ctx context.Context, name string, t uint16) (berth.Reso
 		return out, fmt.Errorf("the answer of DNS cannot be read: %w", err)
 	}
 	out.Status = dns.RcodeToString[m.Rcode]
+	if explain && unsupported(q) == dns.RcodeSuccess {
+		if plan == nil { // the reply is from memory, which has no reasons
+			plan = new(s.resolver.Await(ctx, q, s.resolver.Resolve(set, q)))
+		}
+		out.Decision = s.resolver.Explain(set, q, *plan, reply)
+	}
 	for _, rr := range m.Answer {
 		h := rr.Header()
 		out.Answers = append(out.Answers, berth.DNSRecord{

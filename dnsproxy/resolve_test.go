@@ -23,6 +23,6 @@ func TestServer_Resolve(t *testing.T) {
 		{"a..b", "", `{   []} "a..b" is no domain name`},
 	} {
 		got, err := s.Resolve(t.Context(), x.name, x.kind)
-		testutil.Equal(t, fmt.Sprint(got, " ", err), x.want)
+		testutil.Equal(t, fmt.Sprintf("{%s %s %s %v} %v", got.Name, got.Type, got.Status, got.Answers, err), x.want)
 	}
 }

@@ -172,14 +172,13 @@ func (t *tcpConn) send(framed []byte) bool {
 	return true
 }
 
-// answerWhole makes the reply to a message, in full length. It blocks until there is one; nil means that the client gets none.
-func (s *Server) answerWhole(ctx context.Context, src netip.AddrPort, msg []byte, c *counters) []byte {
-	q := &wire.Query{Src: src, TCP: true}
-	reply, later := s.respondGuarded(q, msg, make([]byte, 0, 1024), c)
-	if later == nil {
-		return reply
+// answerWhole makes the reply to a message. It blocks until there is one; nil means that the client gets none. later is
+// the plan, if it has needed other hosts.
+func (s *Server) answerWhole(ctx context.Context, q *wire.Query, msg []byte, c *counters) (reply []byte, later *resolve.Plan) {
+	if reply, later = s.respondGuarded(q, msg, make([]byte, 0, 1024), c); later != nil {
+		reply = s.awaitOthers(ctx, q, later, c)
 	}
-	return s.awaitOthers(ctx, q, later, c)
+	return reply, later
 }
 
 // awaitOthers makes the reply to a query that needs other hosts.

@@ -39,7 +39,7 @@ func resultFor(t *testing.T, s *Server, client, name, typ string) string {
 	testutil.NoError(t, err)
 	src := netip.AddrPortFrom(netip.MustParseAddr(client), 4000)
 	var m dns.Msg
-	testutil.NoError(t, m.Unpack(s.answerWhole(context.Background(), src, query, s.stats.reader())))
+	testutil.NoError(t, m.Unpack(s.answerTCP(context.Background(), src, query, s.stats.reader())))
 	if len(m.Answer) == 0 {
 		return dns.RcodeToString[m.Rcode]
 	}

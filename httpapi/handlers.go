@@ -83,7 +83,7 @@ func (s *Server) newHandlers() *handlers {
 			Problems: cfg.Problems, Warnings: cfg.Warnings}),
 		diag: diagapi.New(diagapi.Config{Logger: cfg.Logger, Store: cfg.Store, NodeName: self.NodeName,
 			DNSDomain: cfg.DNSDomain, Internal: s.InternalHandler(), Explainer: cfg.Explainer, Bridges: cfg.Bridges,
-			Projects: cfg.Projects, Resolve: cfg.Resolve, Situation: cfg.Situation, Lookups: cfg.Lookups,
+			Projects: cfg.Projects, Resolve: cfg.Resolve, ExplainName: cfg.ExplainName, Situation: cfg.Situation, Lookups: cfg.Lookups,
 			DNSListeners: cfg.DNSListeners, Hides: cfg.HiddenMachine, Live: cfg.Live}),
 		telemetry: telemetryapi.New(telemetryapi.Config{Metrics: cfg.Metrics, Gatherer: cfg.Gatherer, Logs: cfg.Logs}),
 		login: loginapi.New(loginapi.Config{Logger: cfg.Logger, NodeName: self.NodeName, UI: cfg.UI != nil,

@@ -112,7 +112,8 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   ` + "`registered=false`" + ` the containers with something unregistered. One that the agent's constraint excludes is shown only
   by its name or ID.
 - ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
-- ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response.
+- ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response. With ` + "`why`" + ` it also has
+  [the decision](dns.md#which-source-responds) behind that response.
 - ` + "`/v1/agent/reach/web`" + ` returns the [advice](../troubleshooting.md#a-request-does-not-arrive) on calling a
   service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
   none. The agent reads its own catalog replica and connects to no instance. Without a readable instance, the object has at most

@@ -91,3 +91,20 @@ func TestReach_FailoverFollowsACLs(t *testing.T) {
 	noService, _ := g.token(`node_prefix "" { policy = "read" }`)
 	testutil.Equal(t, strings.TrimSpace(g.want("n0", noService, "GET", path, "", 200, "").body), "{}")
 }
+
+func TestResolve_TheDecisionFollowsACLs(t *testing.T) {
+	g := newGuarded(t, berth.ACLDeny, func(c *httpapi.Config) {
+		c.Resolve = func(context.Context, string, string) (berth.Resolution, error) { return berth.Resolution{}, nil }
+		c.ExplainName = func(context.Context, string, string) (berth.Resolution, error) { // web is an alias of vault
+			return berth.Resolution{Decision: &berth.Decision{Source: berth.FromCatalog, Service: "vault", Datacenter: "dc2"}}, nil
+		}
+	})
+	const path = "/v1/agent/resolve?name=web.service.consul"
+	g.want("n0", managementSecret, "GET", path+"&why", "", 200, `"Service":"vault"`)
+	testutil.Equal(t, strings.Contains(g.want("n0", managementSecret, "GET", path, "", 200, "").body, "Decision"), false)
+
+	reader, _ := g.token(`agent_prefix "" { policy = "read" } service "web" { policy = "read" }`)
+	body := g.want("n0", reader, "GET", path+"&why", "", 200, `"Source":"catalog"`).body
+	testutil.Equal(t, strings.Contains(body, "vault") || strings.Contains(body, "dc2"), false)
+	g.want("n0", reader, "GET", "/v1/agent/resolve?name=printer.lan&why", "", 403, "service:read")
+}

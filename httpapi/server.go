@@ -48,10 +48,12 @@ type Config struct {
 	Explainer Explainer                                                                    // nil: no Docker on this agent
 	Bridges   func() *berth.Bridges                                                        // of this host; nil: no Docker on this agent
 	Resolve   func(ctx context.Context, name, recordType string) (berth.Resolution, error) // what this agent's DNS answers; nil: no DNS
-	Problems  func() []string                                                              // for /v1/status/health, beside those of Store; may be nil
-	Monitor   problemMonitor                                                               // for /v1/health/problems; may be nil
-	Tokens    Tokens                                                                       // nil: this agent has none of its own
-	Networks  func(netip.Addr) string                                                      // Docker networks of the container with an address; nil: no Docker on this agent
+	// ExplainName is Resolve with a berth.Decision; nil: DNS does not say why.
+	ExplainName func(ctx context.Context, name, recordType string) (berth.Resolution, error)
+	Problems    func() []string         // for /v1/status/health, beside those of Store; may be nil
+	Monitor     problemMonitor          // for /v1/health/problems; may be nil
+	Tokens      Tokens                  // nil: this agent has none of its own
+	Networks    func(netip.Addr) string // Docker networks of the container with an address; nil: no Docker on this agent
 
 	// If one of these is nil, New looks for the methods in Store or Agent, and otherwise does without.
 	Findings   func() []problems.Finding // what is wrong with this agent, for /v1/status/health

@@ -23,6 +23,7 @@ type Situation struct {
 	Rules    Rules
 	Entries  []*berth.HealthEntry // in this datacenter, healthy or not
 	Standbys []Standby            // in the user's order
+	Yields   bool                 // the service is a name in proxy labels, and any other address of that name comes first
 }
 
 // Site returns the datacenter that the service's names lead to, or nil for this one. It depends on no client and no

@@ -176,6 +176,11 @@ func (a Agent) Resolve(ctx context.Context, node, name, recordType string) (bert
 	return get[berth.Resolution](ctx, a.c, "/v1/agent/resolve", Query("node", node, "name", name, "type", recordType))
 }
 
+// ExplainName is Resolve at this agent, with the decision. An older agent gives none.
+func (a Agent) ExplainName(ctx context.Context, name string) (berth.Resolution, error) {
+	return get[berth.Resolution](ctx, a.c, "/v1/agent/resolve", Query("name", name, "why", "true"))
+}
+
 // Lookups returns which clients have asked this agent's DNS for a service, or for any if service is empty.
 func (a Agent) Lookups(ctx context.Context, service string) (lookups.Host, error) {
 	return get[lookups.Host](ctx, a.c, "/v1/agent/lookups", Query("service", service))

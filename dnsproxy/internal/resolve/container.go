@@ -135,10 +135,16 @@ func (b *build) fromHost(v View, name, tag string, srv srvService) (Plan, bool) 
 	if !slices.ContainsFunc(entries, isProxied) || !b.resolver.hosts.needsProof(name) {
 		return p, true
 	}
-	if p.claim = proven; !b.resolver.hosts.mayReserve(name, own, b.resolver.checkRules()) {
+	if p.claim = proven; b.resolver.comesLast(name, entries) {
 		p.claim = partlyProven
 	}
 	return p.onceIf(!slices.ContainsFunc(own, hasRoot)), true // its reservation ends without a commit
+}
+
+// comesLast reports whether a name in proxy labels leads to its instances only if nothing else has an address for it.
+func (z *Resolver) comesLast(name string, entries []*berth.HealthEntry) bool {
+	needsProof := slices.ContainsFunc(entries, isProxied) && z.hosts.needsProof(name)
+	return needsProof && !z.hosts.mayReserve(name, holders(entries, name), z.checkRules())
 }
 
 // holders returns the instances of a service that have the name themselves: containers of one image are one service

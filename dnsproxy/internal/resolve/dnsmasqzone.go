@@ -16,7 +16,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// dnsmasqZone answers by dnsmasq's rules. They differ from those of staticData: a record or an
+// dnsmasqZone answers by dnsmasq's rules. They differ from those of Static: a record or an
 // address hides only its own type, and the longest domain wins among address, server and local.
 // Methods take a nil zone, which has nothing.
 type dnsmasqZone struct {
@@ -154,7 +154,7 @@ func (d *dnsmasqZone) match(set *Settings, q *wire.Query) dnsmasq.Match {
 	return dnsmasq.Match{}
 }
 
-// claims is settings.claims for dnsmasq's records and rules.
+// claims is Settings.claims for dnsmasq's records and rules.
 func (d *dnsmasqZone) claims(set *Settings, q *wire.Query, suffix []byte) bool {
 	return d != nil && (d.records[dotted(q.Name())] != nil || d.match(set, q).Length > len(dotted(suffix))+1)
 }

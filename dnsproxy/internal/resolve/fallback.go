@@ -24,9 +24,14 @@ func (z *Resolver) Situation(ctx context.Context, service string, entries []*ber
 	b := &build{set: set, dc: set.dc, resolver: z}
 	for {
 		situation, pending := b.situation(z.failovers.Of(strings.ToLower(service)), entries)
-		if pending == nil || !pending.Wait(ctx) {
-			return situation
+		if pending != nil && pending.Wait(ctx) {
+			continue
 		}
+		if site := situation.Site(); site != nil {
+			entries = site.Entries
+		}
+		situation.Yields = z.comesLast(strings.ToLower(service)+".", entries)
+		return situation
 	}
 }
 

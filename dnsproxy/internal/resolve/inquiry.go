@@ -32,7 +32,7 @@ type inquiry struct {
 	targets int            // of CNAMEs, looked up so far
 }
 
-// plan returns the response to q, or else what zones.settle has to wait for.
+// plan returns the response to q, or else what Resolver.Await has to wait for.
 func (in *inquiry) plan(q *wire.Query) Plan {
 	in.client, in.lacking, in.targets = q, nil, 0
 	version := &in.resolver.versions.All

@@ -163,7 +163,7 @@ func (z *Resolver) subjectInDomain(set *Settings, labels []string, proven bool) 
 	return subject, true
 }
 
-// subjectOfLabel follows the order of zones.short: service, node, container.
+// subjectOfLabel follows the order of fromShortNames: service, node, container.
 func (z *Resolver) subjectOfLabel(set *Settings, label string, found bool) (lookups.Subject, bool) {
 	v := z.view()
 	if v == nil || set.Zone.NoShortNames || set.exclude[label] {
@@ -182,7 +182,7 @@ func (z *Resolver) subjectOfLabel(set *Settings, label string, found bool) (look
 	return subject, !found
 }
 
-// subjectOfHost follows the order of zones.host: the longest name wins.
+// subjectOfHost follows the order of Resolver.host: the longest name wins.
 func (z *Resolver) subjectOfHost(labels []string, found bool) (lookups.Subject, bool) {
 	v := z.view()
 	_, labels = cutSRVService(labels)

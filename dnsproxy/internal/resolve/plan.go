@@ -25,7 +25,7 @@ type Forwarding struct {
 	Reply    []byte             // what the upstreams have replied already; may be nil
 }
 
-// alias is a CNAME to a host name, whose records zones.follow adds.
+// alias is a CNAME to a host name, whose records Resolver.follow adds.
 type alias struct {
 	build  *build
 	target string
@@ -52,7 +52,7 @@ type why struct {
 	datacenter string // of those instances
 
 	claim claim // of a host name
-	lack  lack  // likewise
+	lack  lack
 }
 
 // claim is the right by which containers have a host name.
@@ -68,12 +68,13 @@ const (
 
 func (c claim) isProven() bool { return c == proven || c == partlyProven }
 
-// lack is what a host name without records lacks.
+// lack is what a name without records lacks.
 type lack uint8
 
 const (
-	lacksInstance lack = iota + 1 // none is usable, and only the upstreams can tell NODATA from NXDOMAIN
+	lacksInstance lack = iota + 1 // no instance of a host name is usable, and only the upstreams can tell NODATA from NXDOMAIN
 	lacksPort                     // no instance serves this SRV name
+	lacksUpstream                 // the query must not be forwarded
 )
 
 func respond(a *response.Response) Plan { return Plan{outcome: a} }

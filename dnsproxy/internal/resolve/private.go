@@ -21,7 +21,7 @@ const LANTimeout = 1500 * time.Millisecond
 func (r *request) askLAN(strict bool, local *response.Response) Plan {
 	rule, ok := r.set.site.privateRule(r.q.Name())
 	if !ok || strict || r.q.Type == dns.TypeANY {
-		return respond(local)
+		return Plan{local, why{lack: lacksUpstream}}
 	}
 	p := r.forward(rule)
 	if f := p.Forwarding(); f != nil {

@@ -13,29 +13,30 @@ import (
 	"github.com/miekg/dns"
 )
 
-// A nameSource claims some names, and decides about their queries.
+// A source claims some names, and decides about their queries.
 type source struct {
-	name berth.DNSSource
-	ask  func(*request) (_ Plan, claimed bool)
+	name    berth.DNSSource
+	ask     func(*request) (_ Plan, claimed bool)
+	summary string // for `berth explain`
 }
 
 // sources are asked in this order, and the first that claims a name decides. docs/reference/dns.md has the same list.
 var sources = []source{
-	{berth.FromSearchDomain, fromSearchDomain},
-	{berth.FromStatic, fromStatic},
-	{berth.FromDnsmasqRecord, fromDnsmasqRecords},
-	{berth.FromLoop, fromLoop},
-	{berth.FromReverse, fromCatalogAddresses},
-	{berth.FromCatalog, fromCatalog},
-	{berth.FromHostName, fromContainers},
-	{berth.FromDnsmasqRule, fromDnsmasqRules},
-	{berth.FromDomainRule, fromDomainRules},
-	{berth.FromLinkName, fromLinkNames},
-	{berth.FromSpecial, fromSpecialNames},
-	{berth.FromShortName, fromShortNames},
-	{berth.FromPrivateReverse, fromPrivateReverse},
-	{berth.FromSiteDomain, fromSiteDomains},
-	{berth.FromUpstream, fromDefaultUpstreams},
+	{berth.FromSearchDomain, fromSearchDomain, "a name of the catalog with a search domain behind it"},
+	{berth.FromStatic, fromStatic, "a static record or a hosts file"},
+	{berth.FromDnsmasqRecord, fromDnsmasqRecords, "a record in dnsmasq's files"},
+	{berth.FromLoop, fromLoop, "a query that an upstream has sent back"},
+	{berth.FromReverse, fromCatalogAddresses, "the reverse name of an address in the catalog"},
+	{berth.FromCatalog, fromCatalog, "a name in the catalog's domain"},
+	{berth.FromHostName, fromContainers, "the host name of a container or a device"},
+	{berth.FromDnsmasqRule, fromDnsmasqRules, "a domain of dnsmasq's address, server or local"},
+	{berth.FromDomainRule, fromDomainRules, "a domain in dns_config.upstreams or dns_config.local_zones"},
+	{berth.FromLinkName, fromLinkNames, "a name that a VPN resolves"},
+	{berth.FromSpecial, fromSpecialNames, "a name for special use"},
+	{berth.FromShortName, fromShortNames, "a single label: a service, a node, a container, or else a name of the LAN"},
+	{berth.FromPrivateReverse, fromPrivateReverse, "the reverse name of a private address"},
+	{berth.FromSiteDomain, fromSiteDomains, "a domain of this host's own networks"},
+	{berth.FromUpstream, fromDefaultUpstreams, "no other source has the name"},
 }
 
 // request is a query on its way through the sources.
@@ -134,7 +135,7 @@ func (r *request) amend(p Plan, seen uint64) Plan {
 	all, static := &r.resolver.versions.All, r.set.Static
 	if f := p.Forwarding(); f != nil {
 		if a := r.withheld(f); a != nil {
-			p.outcome = a
+			p.outcome, p.lack = a, lacksUpstream
 		} else if f.Exists = static.exists(r.q.Name()); f.Fallback != nil {
 			f.Fallback.Version, f.Fallback.Seen = all, seen
 			if f.Exists {

@@ -53,11 +53,11 @@ func fromDefaultUpstreams(r *request) (Plan, bool) { return r.forward(forward.De
 func (r *request) forward(rule int) Plan {
 	switch {
 	case r.q.Type == dns.TypeANY && !r.set.fwd.ForwardANY:
-		return respond(r.minimalANY(r.q))
+		return Plan{r.minimalANY(r.q), why{lack: lacksUpstream}}
 	case r.q.Type == dns.TypeAAAA && r.set.fwd.FilterAAAA:
 		a := r.answer()
 		a.Authoritative = false
-		return respond(a)
+		return Plan{a, why{lack: lacksUpstream}}
 	}
 	return Plan{outcome: &Forwarding{Route: forward.Route{Rule: rule}}}
 }

@@ -64,7 +64,7 @@ func isRegistered(r berth.ContainerReport) bool {
 	return r.Reason == "" && !slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return p.Reason != "" })
 }
 
-// AgentResolve answers GET /v1/agent/resolve with what this agent's DNS answers now.
+// AgentResolve answers GET /v1/agent/resolve with what this agent's DNS answers now, and with ?why also the decision.
 func (h *Handlers) AgentResolve(c *web.Call) (any, error) {
 	if h.cfg.Resolve == nil {
 		return nil, web.StatusError(http.StatusNotFound, "This agent has no DNS")
@@ -75,7 +75,15 @@ func (h *Handlers) AgentResolve(c *web.Call) (any, error) {
 	if err := h.mayResolve(c, c.Form.Get("name")); err != nil {
 		return nil, err
 	}
-	return h.cfg.Resolve(c.Ctx, c.Form.Get("name"), c.Form.Get("type"))
+	if !c.Form.Has("why") || h.cfg.ExplainName == nil {
+		return h.cfg.Resolve(c.Ctx, c.Form.Get("name"), c.Form.Get("type"))
+	}
+	r, err := h.cfg.ExplainName(c.Ctx, c.Form.Get("name"), c.Form.Get("type"))
+	if d := r.Decision; d != nil && d.Service != "" && !c.Reads(acl.Service, d.Service) { // the name is an alias
+		c.MarkFiltered()
+		r.Decision = &berth.Decision{Source: d.Source, Summary: d.Summary}
+	}
+	return r, err
 }
 
 // explainLimit is how long the agents of all hosts may need for their answers.

@@ -28,6 +28,7 @@ type Config struct {
 
 	// These are nil on an agent without DNS.
 	Resolve      func(ctx context.Context, name, recordType string) (berth.Resolution, error)
+	ExplainName  func(ctx context.Context, name, recordType string) (berth.Resolution, error)
 	Situation    func(ctx context.Context, service string) choice.Situation // what DNS chooses instances from
 	Lookups      func(service string) lookups.Host                          // who has asked for a service, or with "" for any
 	Hides        func(ctx context.Context, service string) string           // the machine that has the short name too
