@@ -1,8 +1,13 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
+	"berth"
+	"berth/dnsproxy/dnstest"
+	"berth/internal/testkit/testutil"
 	"berth/registrator/enginetest"
 )
 
@@ -31,4 +36,29 @@ func TestExplain_DNSNames(t *testing.T) {
 			r.mustNotSay(t, "No container")
 		})
 	}
+}
+
+// A name that leads to no service keeps the exit status 1, by which scripts tell that berth has no instance for it.
+func TestExplain_NamesOfOtherSources(t *testing.T) {
+	t.Parallel()
+	upstream := dnstest.NewUpstream(t, "www.example.test. 60 A 192.0.2.1")
+	conf := filepath.Join(t.TempDir(), "dnsmasq.conf")
+	testutil.NoError(t, os.WriteFile(conf, []byte("no-hosts\nno-resolv\nport=0\naddress=/dev.test/10.0.0.7\n"), 0o600))
+	a := startLive(t, "-recursor", upstream.Addr, "-config", "dnsmasq_conf: ["+conf+"]",
+		"-config", "dns_config: {static: {hosts: {printer.lan: [10.0.0.9], nas: [10.0.0.8], db.service.consul: [10.0.0.6]}}}")
+	a.addExternal("db", "127.0.1.1")
+	for name, want := range map[string]string{
+		"printer.lan":               "Resolves to: 10.0.0.9 Source: static",
+		"nas":                       "Resolves to: 10.0.0.8 Source: static",
+		"a.dev.test":                "Matches: dev.test",
+		"https://www.example.test/": "Forwarded to: " + upstream.Addr,
+		"n1.node.consul":            "Source: catalog",
+		"blue.db.service.consul":    "Instances of: db in dc1",
+	} {
+		a.run("explain", name).mustSay(t, 1, want)
+	}
+	testutil.Equal(t, a.run("explain", "mistyped").stdout, "")
+	a.run("explain", "db.service.consul").mustSay(t, 0, "from the source static", "10.0.0.6")
+	testutil.Equal(t, printed[struct{ DNS berth.Resolution }](a, "explain", "a.dev.test").DNS.Decision.Source, berth.FromDnsmasqRule)
+	a.asOlderAgent().run("explain", "printer.lan").mustSay(t, 1, "Cannot trace")
 }

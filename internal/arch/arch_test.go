@@ -246,3 +246,22 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 		}
 	}
 }
+
+// Commands show the decision of DNS. One file infers it for agents that give none.
+func TestImports_CommandsInferNoDecision(t *testing.T) {
+	for _, s := range sources(t) {
+		if within(s.dir, "cmd") && s.file != "cmd/berth/internal/inventory/decision.go" && slices.Contains(imports(s), "berth/internal/proxied") {
+			t.Errorf("%s imports proxied: use inventory.Resolve, or a choice.Assessment", s.file)
+		}
+	}
+}
+
+func TestImports_ResponsesKnowNoSource(t *testing.T) {
+	for _, s := range sources(t) {
+		for _, p := range imports(s) {
+			if s.dir == "dnsproxy/internal/response" && slices.Contains([]string{"berth/dnsproxy/forward", "berth/internal/choice", "berth/internal/proxied"}, p) {
+				t.Errorf("%s imports %s: that is for dnsproxy/internal/resolve", s.file, p)
+			}
+		}
+	}
+}

@@ -15,6 +15,11 @@ type Assessment struct {
 	Cause   *berth.Check // see Cause
 	Verdict Verdict
 	Reason  string // why the instance is not healthy, or else why it is not chosen
+
+	// These are about the proof of a name in proxy labels.
+	Unproven string // why the instance only proposes its name, or ""
+	Pending  bool   // its proxy has not been asked yet
+	Outdone  bool   // another instance with its paths has a better proof
 }
 
 // Assess returns an Assessment for each instance of one service in one datacenter.
@@ -34,7 +39,11 @@ func (r Rules) Assess(entries []*berth.HealthEntry) []Assessment {
 		e, a := entries[i], &out[i]
 		a.Verdict = cmp.Or(unrouted[e], verdict)
 		a.State, a.Cause = r.State(e)
-		a.Reason = a.reason(e)
+		if proxied.Proposes(e.Service.Meta) {
+			a.Unproven, a.Outdone = proxied.WhyUnproven(e), proxied.Outdone(e, entries)
+			a.Pending = proxied.ProofOf(e.Service.Meta) == proxied.Pending
+		}
+		a.Reason = a.reason()
 	}
 	return out
 }
@@ -47,10 +56,19 @@ func (a Assessment) Beside(site *Standby) Assessment {
 	return a
 }
 
-func (a Assessment) reason(e *berth.HealthEntry) string {
+// Yielding returns the assessment for a Situation with this value of Yields. A host whose proof has failed has looked for
+// another address itself, so its instance is LeftAlone or stays Chosen.
+func (a Assessment) Yielding(yields bool) Assessment {
+	if yields && a.Verdict == Chosen && (a.Unproven == "" || a.Pending) {
+		a.Verdict, a.Reason = Yields, cmp.Or(a.Reason, verdicts[Yields].reason)
+	}
+	return a
+}
+
+func (a Assessment) reason() string {
 	switch {
 	case a.State == Up && (a.Verdict == Unproven || a.Verdict == LeftAlone):
-		return proxied.WhyUnproven(e)
+		return a.Unproven
 	case a.State == Up:
 		return verdicts[a.Verdict].reason
 	case a.Cause == nil:
@@ -71,6 +89,7 @@ var verdicts = map[Verdict]struct{ name, reason string }{
 	LessHealthy: {name: "less-healthy"},
 	NoWeight:    {"no-weight", "its weight is 0, so only SRV records have it"},
 	Suspected:   {"suspected", TextLost},
+	Yields:      {"yields", "in DNS only where the name has no other address"},
 	LeftAlone:   {name: "left-alone"},
 	Unproven:    {name: "unproven"},
 	NotOwner:    {"not-owner", "another host or service owns the name; see `berth doctor`"},

@@ -58,6 +58,8 @@ const (
 	NoWeight            // its weight is 0, which only an SRV record can tell
 	Suspected           // its host may have failed, and a regular instance can take its place
 
+	Yields // it is chosen unless the name has an address elsewhere; see Assessment.Yielding
+
 	// Assess gives these to the instances of a name in proxy labels, before it calls Choose.
 	LeftAlone  // the name keeps the address that it has elsewhere
 	Unproven   // another host's proxy has served the name better

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/url"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"berth"
 	"berth/internal/apitypes"
 	"berth/internal/lookups"
+	"berth/internal/proxied"
 )
 
 // Catalog has the calls for the nodes and services of a datacenter.
@@ -97,3 +99,10 @@ func (c Catalog) Coordinates(ctx context.Context) ([]berth.NodeCoordinate, error
 func (c Catalog) WANCoordinates(ctx context.Context) ([]berth.DatacenterCoordinates, error) {
 	return get[[]berth.DatacenterCoordinates](ctx, c.c, "/v1/coordinate/datacenters", nil)
 }
+
+// Queries for the services that have host names, and for those of which a proxy has failed to serve one.
+var (
+	WithHostNames = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta or ServiceMeta[%q] matches %s",
+		proxied.MetaScheme, berth.MetaNames, Quote(`\.( |=|$)`))}
+	WithFailedProofs = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta", proxied.MetaUnproven)}
+)

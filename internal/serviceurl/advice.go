@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"berth/internal/choice"
-
 	"berth"
+	"berth/internal/choice"
 )
 
 // advise returns what a view means for its clients, without Who.
@@ -19,8 +18,12 @@ func (s *service) advise(v *view) Client {
 	stray := where(v.a, func(t target) bool { return s.strayLoopback(v.networks, t) })
 	switch {
 	case s.leftAlone():
+		c.A, c.MoreA, c.SRV, c.MoreSRV = []string{}, 0, []string{}, 0
 		c.Why = "The name has an address elsewhere, and keeps it until a host's proxy has served the whole name to berth. " +
 			"If it works, there is nothing to do."
+		if s.Address != nil && s.Address.Decision.Reason == berth.DNSHidden {
+			c.Why = "The name leads elsewhere: " + s.Address.Decision.Detail + "."
+		}
 		return c
 	case s.every(func(a choice.Assessment) bool { return a.Verdict.Unrouted() }):
 		c.Why = "The name leads to none of these instances. The list of instances says why."

@@ -12,9 +12,10 @@ import (
 )
 
 // IsProxied reports whether a service stands for a host name in proxy labels. DNS has it under that name alone.
-func IsProxied(list []*berth.HealthEntry) bool {
-	return slices.ContainsFunc(list, func(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) })
-}
+func IsProxied(list []*berth.HealthEntry) bool { return slices.ContainsFunc(list, IsHostName) }
+
+// IsHostName is IsProxied for one instance.
+func IsHostName(e *berth.HealthEntry) bool { return proxied.Is(e.Service.Meta) }
 
 // proxiedScheme is "" for a route that is not HTTP.
 func proxiedScheme(e *berth.HealthEntry) string {
@@ -32,23 +33,22 @@ func (s *service) useHostName(list []*berth.HealthEntry) {
 	}
 }
 
-// leftAlone reports whether a proxied name resolves as it would without its labels.
+// leftAlone reports whether a proxied name resolves as it would without its labels. Without the word of DNS, that of the
+// instances' hosts counts.
 func (s *service) leftAlone() bool {
-	whole := func(e *berth.HealthEntry) bool { return !proxied.ServesAPart(e) }
-	if s.proxied && len(s.candidates) > 0 && !slices.ContainsFunc(s.candidates, whole) {
-		return s.missingInDNS()
+	if s.Address != nil {
+		return s.Address.LeavesAlone(s.Name)
 	}
-	marked := func(e *berth.HealthEntry) bool { return proxied.LeftAlone(e.Service.Meta) }
-	return len(s.candidates) == 0 && len(choice.Claiming(s.all)) == 0 && slices.ContainsFunc(s.all, marked)
+	return len(s.candidates) == 0 && choice.AllLeftAlone(s.all)
 }
 
 // proofNote says why a name that leads to an instance would yield to an upstream's record.
 func (s *service) proofNote() []string {
-	if len(s.candidates) == 0 || !proxied.Proposes(s.candidates[0].Service.Meta) {
+	if len(s.candidates) == 0 || s.assessed[s.candidates[0]].Unproven == "" || s.leftAlone() {
 		return nil
 	}
 	return []string{"The name is not proven, and leads here because nothing else has an address for it: " +
-		proxied.WhyUnproven(s.candidates[0]) + "."}
+		s.assessed[s.candidates[0]].Unproven + "."}
 }
 
 // chooseProxyPort is choosePort for a proxied name. The proxy spreads requests over the containers of its host.

@@ -10,9 +10,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"berth/internal/choice"
-
 	"berth"
+	"berth/internal/choice"
 )
 
 // Limits of a report, which is for people.
@@ -38,6 +37,8 @@ type Input struct {
 	OnNode func(node string) []*berth.ServiceInstance
 	// SRV is the response of the agent's DNS to a query for Name; nil if it is not known.
 	SRV *berth.Resolution
+	// Address is its response and decision for a name in proxy labels; nil if they are not known.
+	Address *berth.Resolution
 	// Projects are this host's Compose projects that have the service's short name as one of their own.
 	Projects []string
 	// Proxies finds the gateway and other reverse proxies; nil if there are none.
@@ -163,12 +164,12 @@ func newService(in Input) *service {
 	serving := s.all
 	s.assessed = map[*berth.HealthEntry]choice.Assessment{}
 	for i, a := range s.Rules.Assess(s.all) {
-		s.assessed[s.all[i]] = a.Beside(s.site)
+		s.assessed[s.all[i]] = a.Beside(s.site).Yielding(s.Yields)
 	}
 	if s.site != nil {
 		serving = abroad(s.site)
 		for i, a := range s.Rules.Assess(serving) {
-			s.assessed[serving[i]] = a
+			s.assessed[serving[i]] = a.Yielding(s.Yields)
 		}
 		s.all = slices.Concat(serving, s.all)
 	}

@@ -64,12 +64,14 @@ type fleetInstances map[*berth.ServiceInstance]apitypes.FleetInstance
 func (h *Handlers) assess(rules choice.Rules, fleet berth.Fleet) fleetInstances {
 	out := fleetInstances{}
 	for service, entries := range choice.ByService(fleet.Nodes) {
-		var site *choice.Standby
-		if fleet.Whole && !rules.AnyHealthy(choice.Claiming(entries)) {
-			site = h.situation(service).Site()
+		var dns choice.Situation
+		mayFailOver := !rules.AnyHealthy(choice.Claiming(entries))
+		if fleet.Whole && (mayFailOver || proxied.Is(entries[0].Service.Meta)) {
+			dns = h.situation(service)
 		}
+		site := dns.Site()
 		for i, a := range rules.Assess(entries) {
-			e, a := entries[i], a.Beside(site)
+			e, a := entries[i], a.Beside(site).Yielding(dns.Yields)
 			in := newFleetInstance(e.Node, e.Service, e.Checks)
 			if in.State = a.State; fleet.Whole {
 				in.Verdict, in.Reason = a.Verdict.Name(), a.Reason

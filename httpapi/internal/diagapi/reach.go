@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"berth"
 	"berth/httpapi/internal/model"
@@ -16,6 +17,7 @@ import (
 	"berth/internal/acl"
 	"berth/internal/choice"
 	"berth/internal/host/sockets"
+	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/wanaddr"
 )
@@ -55,7 +57,9 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		in.Projects = h.cfg.Projects(strings.ToLower(c.Tail))
 	}
 	in.Name = h.inDomain(c.Tail + zone)
-	if h.cfg.Resolve != nil && !serviceurl.IsProxied(in.Entries) {
+	if site := in.Site(); serviceurl.IsProxied(in.Entries) || (site != nil && serviceurl.IsProxied(site.Entries)) {
+		in.Address = h.addressOf(c, c.Tail)
+	} else if h.cfg.Resolve != nil {
 		// Unlike a query for addresses, this one never follows a CNAME to an upstream.
 		if srv, err := h.cfg.Resolve(c.Ctx, in.Name, "SRV"); err == nil {
 			in.SRV = &srv
@@ -71,6 +75,20 @@ func (h *Handlers) AgentReach(c *web.Call) (any, error) {
 		}
 	}
 	return report, others.err
+}
+
+// addressOf returns where DNS leads a name in proxy labels, or nil if it does not say so in time.
+func (h *Handlers) addressOf(c *web.Call, name string) *berth.Resolution {
+	if h.cfg.ExplainName == nil || c.Datacenter != "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.Ctx, time.Second) // the name may need the upstreams
+	defer cancel()
+	r, err := h.cfg.ExplainName(ctx, proxied.Sample(name), "")
+	if err != nil || ctx.Err() != nil {
+		return nil
+	}
+	return &r
 }
 
 // inDomain appends the catalog's domain to a name that ends with a dot.
@@ -116,7 +134,7 @@ func (h *Handlers) situation(ctx context.Context, service string, entries []*ber
 // visibleSituation removes the instances that the token may not read, and those of datacenters that are not in use:
 // hiding a healthy instance must not look like a failover.
 func visibleSituation(c *web.Call, all choice.Situation) (s choice.Situation, partial bool) {
-	s = choice.Situation{Rules: all.Rules, Entries: model.VisibleEntries(c, all.Entries)}
+	s = choice.Situation{Rules: all.Rules, Entries: model.VisibleEntries(c, all.Entries), Yields: all.Yields}
 	partial = len(s.Entries) < len(all.Entries)
 	site := all.Site()
 	for _, standby := range all.Standbys {

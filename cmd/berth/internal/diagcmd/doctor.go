@@ -14,10 +14,8 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/hostinit"
 	"berth/cmd/berth/internal/thishost"
-	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/problems"
-	"berth/internal/proxied"
 	"berth/internal/text/plain"
 )
 
@@ -118,18 +116,12 @@ func noteFailedProofs(e *cli.Env) {
 	defer cancel()
 	agent := e.Agent.Stale()
 	agent.Refused = nil
-	names, _ := agent.Catalog().Services(ctx, client.CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta", proxied.MetaUnproven)})
+	names, _ := agent.Catalog().Services(ctx, client.WithFailedProofs)
 	var places []string
 	for name := range names {
 		all, _ := agent.Health().Service(ctx, name, client.CatalogQuery{})
-		unserved := proxied.BestProof(all, func(*berth.HealthEntry) bool { return true }) == proxied.Unserved
-		taken := len(choice.Claiming(all)) > 0
-		for _, x := range all {
-			asked := x.Status() != berth.StatusCritical && proxied.ProofOf(x.Service.Meta) != proxied.Pending
-			matters := taken || !proxied.LeftAlone(x.Service.Meta)
-			if asked && matters && (unserved || proxied.Outdone(x, all)) {
-				places = append(places, name+" on "+x.Node.Name)
-			}
+		for _, node := range problems.FailedProofs(all) {
+			places = append(places, name+" on "+node)
 		}
 	}
 	if slices.Sort(places); len(places) > 0 {

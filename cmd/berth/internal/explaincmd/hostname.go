@@ -15,7 +15,6 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/client"
-	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
@@ -79,17 +78,13 @@ func asciiHost(host string) string {
 	return host
 }
 
-// traceHost adds the services behind a host name. As in DNS, the longest name wins, a wildcard comes before its parent,
-// and labels to the left of a name are a tag.
+// traceHost adds the services behind a host name.
 func (m *nameMatch) traceHost(host string) {
 	host = asciiHost(host)
 	if len(host) > 253 {
 		return
 	}
-	names := []string{host}
-	for _, parent, ok := strings.Cut(host, "."); ok; _, parent, ok = strings.Cut(parent, ".") {
-		names = append(names, "*."+parent, parent)
-	}
+	names := inventory.Matches(m.askDNS(host), host)
 	claims := m.claims(names)
 	if i := slices.IndexFunc(names, func(name string) bool { return claims[name+"."] != nil }); i >= 0 {
 		m.follow(host, names[i], claims[names[i]+"."])
@@ -104,18 +99,15 @@ func (m *nameMatch) traceHost(host string) {
 
 // traceFailover adds the service whose instances have a name of SERVICE_HOSTS in the datacenter that it has failed over to.
 func (m *nameMatch) traceFailover(host string, names []string) {
-	failovers, _ := m.e.Agent.Stale().Failover().List(m.e.Ctx) // an older agent has none
-	for _, f := range failovers {
-		if !f.FailedOver() {
-			continue
-		}
-		entries, err := m.e.Agent.Stale().In(f.LeadsTo).Health().Service(m.e.Ctx, f.Service, client.CatalogQuery{})
+	sites := inventory.FailedOver(m.e, m.askDNS(host))
+	for _, service := range slices.Sorted(maps.Keys(sites)) {
+		entries, err := m.e.Agent.Stale().In(sites[service]).Health().Service(m.e.Ctx, service, client.CatalogQuery{})
 		m.note(err)
 		for _, name := range names {
 			own := having(entries, func(s *berth.ServiceInstance) bool { return s.HasDNSName(name + ".") })
 			if len(own) > 0 && (name == host || serviceurl.IsWildcard(name)) {
-				m.trace = m.newHostTrace(host, name, f.Service, own)
-				m.addService(f.Service)
+				m.trace = m.newHostTrace(host, name, service, own)
+				m.addService(service)
 				return
 			}
 		}
@@ -157,11 +149,8 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	}
 	t := m.newHostTrace(host, name, oldest.service, entries)
 	m.trace, m.complete = t, true
-	if serviceurl.IsProxied(entries) {
-		records, _, _ := resolveHost(m.e, host) // without them, the catalog's word stands
-		if len(records) > 0 && !anyAt(entries, records[0]) {
-			t.leadsTo = records
-		}
+	if r := m.askDNS(host); len(r.Answers) > 0 && inventory.WhyLeftAlone(m.e, r, name, entries) != "" {
+		t.leadsTo = recordsOf(r)
 	}
 	switch {
 	case t.Service == serviceurl.GatewayService && serviceurl.IsWildcard(name) && host != name:
@@ -183,12 +172,6 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	}
 }
 
-// resolveHost returns the data of the records that the agent's DNS gives for a host name, or for a name below a wildcard.
-func resolveHost(e *cli.Env, name string) (records []string, status string, err error) {
-	r, err := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(name), "")
-	return plain.Each(r.Answers, func(a berth.DNSRecord) string { return a.Data }), r.Status, err
-}
-
 // followGateway adds the service that the gateway calls for the part of a name before its domain.
 func (m *nameMatch) followGateway(service string) {
 	t := m.trace
@@ -208,10 +191,6 @@ func (m *nameMatch) followGateway(service string) {
 		t.Missing = append(t.Missing, fmt.Sprintf("The tag %s, without which the gateway does not serve %s. "+
 			"Add it to SERVICE_TAGS.", serviceurl.GatewayTag, service))
 	}
-}
-
-func anyAt(entries []*berth.HealthEntry, address string) bool {
-	return slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return cmp.Or(x.Service.Address, x.Node.Address) == address })
 }
 
 func having(entries []*berth.HealthEntry, keep func(*berth.ServiceInstance) bool) []*berth.HealthEntry {

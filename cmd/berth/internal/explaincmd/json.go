@@ -12,6 +12,7 @@ type explanation struct {
 	Containers []explainedContainer
 	Services   []explainedService
 	Host       *hostTrace         `json:",omitempty"`
+	DNS        *berth.Resolution  `json:",omitempty"` // of the argument, if DNS was asked
 	Crashes    []problems.Problem `json:",omitempty"`
 }
 

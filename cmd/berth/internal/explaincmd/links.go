@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
 	"berth/internal/domains"
 	"berth/internal/serviceurl"
 )
@@ -71,8 +72,8 @@ func (v *verdict) useHostName(e *cli.Env, name string, probes [][]probe, local b
 	if serviceurl.IsWildcard(name) || keepsCatalogURL(e, name) {
 		return
 	}
-	records, _, err := resolveHost(e, name)
-	l := serviceurl.Link{URL: "https://" + name, Via: serviceurl.ViaHosts, Host: name, Port: 443, A: records}
+	r, err := inventory.Resolve(e, name)
+	l := serviceurl.Link{URL: "https://" + name, Via: serviceurl.ViaHosts, Host: name, Port: 443, A: recordsOf(r)}
 	untried := v.untried
 	*v = verdict{urls: v.urls}
 	if e.Brief() { // it would begin with the first of them
@@ -93,8 +94,8 @@ func (v *verdict) checkHostName(e *cli.Env, name string, r *serviceurl.Report) {
 	if slices.ContainsFunc(linksOf(r), func(l serviceurl.Link) bool { return l.Host == name }) {
 		return
 	}
-	if records, _, err := resolveHost(e, name); err == nil && len(records) > 0 {
-		if fault := resolverFault(e.Ctx, name, serviceurl.Client{A: records}); fault != "" {
+	if dns, err := inventory.Resolve(e, name); err == nil && len(dns.Answers) > 0 {
+		if fault := resolverFault(e.Ctx, name, serviceurl.Client{A: recordsOf(dns)}); fault != "" {
 			v.linkFaults = append(v.linkFaults, fault)
 		}
 	}

@@ -26,19 +26,20 @@ const maxExplained = 8
 type nameMatch struct {
 	*catalogLook
 	containers []located
-	trace      *hostTrace // nil unless a container has the argument as a host name
-	explained  []string   // the services
-	subset     bool       // the name may lead to only some of their instances
-	complete   bool       // the name is explained without the containers of further hosts
-	hidden     bool       // ACLs may hide a service of this name
-	err        error      // the first that may have left something out
+	trace      *hostTrace                  // nil unless a container has the argument as a host name
+	explained  []string                    // the services
+	subset     bool                        // the name may lead to only some of their instances
+	complete   bool                        // the name is explained without the containers of further hosts
+	hidden     bool                        // ACLs may hide a service of this name
+	resolved   map[string]berth.Resolution // see askDNS
+	err        error                       // the first that may have left something out
 }
 
 // explainName prints the containers and the services that a name means. The brief form begins with a URL, and the full
 // one ends with it.
 func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 	s := parseSubject(arg)
-	m := &nameMatch{catalogLook: newCatalogLook(e, &s)}
+	m := &nameMatch{catalogLook: newCatalogLook(e, &s), resolved: map[string]berth.Resolution{}}
 	filtered := e.HoldFilterWarning()
 	// A container's own name may contain ".service.".
 	var gaps strings.Builder // the warnings that containers may be missing
@@ -86,6 +87,7 @@ func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 		return 1
 	}
 	if m.empty() && otherDomain {
+		m.explainDecision(arg)
 		return e.Errorf("Error: %v; if the name is right, %s", domainErr, seeResolve(arg))
 	}
 	if m.empty() {
@@ -134,7 +136,7 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		services = append(services, m.explainService(service))
 	}
 	result := newExplanation(m.containers, services)
-	result.Host, result.Crashes = m.trace, crashes
+	result.Host, result.Crashes, result.DNS = m.trace, crashes, m.noteDecision(arg)
 	e.Result(result)
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.Errorf("Warning: %d more services are not shown; name one of them", more)
@@ -263,7 +265,9 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 			return explainFailed(m.e, err)
 		}
 	}
-	m.e.Result(newExplanation(nil, nil))
+	result := newExplanation(nil, nil)
+	result.DNS = m.explainDecision(arg)
+	m.e.Result(result)
 	if causes := m.whyAbsent(); len(causes) > 0 {
 		m.e.Nothing(fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n")))
 		return 1

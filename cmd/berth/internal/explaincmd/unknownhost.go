@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"slices"
 	"strings"
 
+	"berth"
 	"berth/internal/client"
 	"berth/internal/domains"
 	"berth/internal/text/plain"
@@ -23,29 +23,16 @@ func (m *nameMatch) whyUntraced(arg string) string {
 		return "It is an address, and this command takes names: " + seeResolve(arg)
 	}
 	if strings.HasPrefix(host, "_") || m.inCatalogDomain(host) {
-		return "This command does not take other forms of DNS names, such as those of tags, nodes and prepared " +
+		return "This command tries no instances for other forms of DNS names, such as those of tags, nodes and prepared " +
 			"queries: " + seeResolve(arg)
 	}
+	if d := m.askDNS(host).Decision; d != nil && (d.Source == berth.FromStatic || d.Source == berth.FromDnsmasqRecord) {
+		return "Its record comes before the name of any container."
+	}
 	list, listErr := m.e.Agent.Domains().List(m.e.Ctx)
-	return "berth has no instance with this name.\n" + m.dnsNote(host, list) +
+	return "berth has no instance with this name.\n" +
 		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" +
 		hostRemedy(host, list, listErr) + "\nFor a device such as a NAS, see `berth help services register`.\n" + seeResolve(arg)
-}
-
-// dnsNote returns a line on what DNS has for a name below an added domain. It sends no other name to the upstreams.
-func (m *nameMatch) dnsNote(host string, list []domains.Domain) string {
-	if !slices.ContainsFunc(list, func(d domains.Domain) bool { return d.Has(host) }) {
-		return ""
-	}
-	records, _, err := resolveHost(m.e, host)
-	alias, _ := m.e.Agent.Agent().Resolve(m.e.Ctx, "", host, "CNAME")
-	switch {
-	case len(records) > 0 && len(alias.Answers) > 0:
-		return plain.Line("It is a CNAME of "+dnsName(alias.Answers[0].Data)+", and leads to "+records[len(records)-1]) + ".\n"
-	case len(records) == 0 && err == nil:
-		return "If a container had it in the last five minutes, it is not forwarded yet.\n"
-	}
-	return ""
 }
 
 func (m *nameMatch) inCatalogDomain(host string) bool {

@@ -15,7 +15,7 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/client"
-	"berth/internal/proxied"
+	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 	"berth/internal/text/servicename"
 )
@@ -123,11 +123,11 @@ func (l *catalogLook) unserved(entries []*berth.HealthEntry) (names []string) {
 }
 
 // otherName is the name in DNS of an instance's service, if the argument is not that service.
-func (l *catalogLook) otherName(s *berth.ServiceInstance) []string {
-	if strings.EqualFold(s.Name, l.name) || servicename.Matches(s, l.name) || l.isHostOf(s) {
+func (l *catalogLook) otherName(x *berth.HealthEntry) []string {
+	if s := x.Service; strings.EqualFold(s.Name, l.name) || servicename.Matches(s, l.name) || l.isHostOf(s) {
 		return nil
 	}
-	return []string{l.nameInDNS(s)}
+	return []string{l.nameInDNS(x)}
 }
 
 func (l *catalogLook) hostName() string {
@@ -146,11 +146,11 @@ func (l *catalogLook) byHostName() ([]*berth.HealthEntry, error) {
 	return having(list, l.isHostOf), err
 }
 
-func (l *catalogLook) nameInDNS(s *berth.ServiceInstance) string {
-	if proxied.Is(s.Meta) {
-		return s.Name
+func (l *catalogLook) nameInDNS(x *berth.HealthEntry) string {
+	if serviceurl.IsHostName(x) {
+		return x.Service.Name
 	}
-	return s.Name + ".service." + l.domain
+	return x.Service.Name + ".service." + l.domain
 }
 
 // datacenterIn reads "DOMAIN", "DATACENTER.DOMAIN" or "DATACENTER.dc.DOMAIN".
@@ -229,11 +229,11 @@ func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate
 		id := x.Service.Meta[berth.MetaContainer]
 		if i, known := index[id]; known && several && id != "" {
 			list[i].faults = append(list[i].faults, faults...)
-			list[i].inDNS = append(list[i].inDNS, l.otherName(x.Service)...)
+			list[i].inDNS = append(list[i].inDNS, l.otherName(x)...)
 			continue
 		}
 		index[id] = len(list)
-		list = append(list, candidate{inventory.Shown(l.e, x), faults, l.otherName(x.Service)})
+		list = append(list, candidate{inventory.Shown(l.e, x), faults, l.otherName(x)})
 	}
 	return list, nil
 }
@@ -267,42 +267,50 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 	if _, overlay := x.Service.TaggedAddresses[berth.OverlayTag]; overlay {
 		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
 	}
-	service, proof := x.Service.Name, proxied.ProofOf(x.Service.Meta)
-	if proxied.Outdone(x, l.services[service]) {
-		return []string{"its proxy has not served " + service + ": " + proxied.WhyUnproven(x)}, nil
+	service := x.Service.Name
+	if a.Outdone {
+		return []string{"its proxy has not served " + service + ": " + a.Unproven}, nil
 	}
 	if a.Verdict == choice.FewerPaths {
 		return []string{service + " leads to another host, which serves more of its paths"}, nil
 	}
-	name, recordType := l.nameInDNS(x.Service), "SRV"
-	partial := proxied.Is(x.Service.Meta) && proxied.ServesAPart(x)
-	if proof != proxied.Served || partial { // an upstream may have the name
-		name, recordType = proxied.Sample(name), ""
-	}
-	if a.Verdict == choice.LeftAlone && len(choice.Claiming(l.services[service])) == 0 {
-		l.leftAlone = append(l.leftAlone, service)
-		l.notes = append(l.notes, service+" is left alone, and resolves as it did without its label: "+a.Reason)
-	} else if proof != proxied.Served {
-		l.notes = append(l.notes, "a route of "+service+" is not proven: "+proxied.WhyUnproven(x))
-	} else if a.Verdict != choice.Chosen { // it is as ready as it can be, so scripts go on
-		l.notes = append(l.notes, "DNS omits "+inventory.Shown(l.e, x)+" from "+service+": "+a.Reason)
-	}
-	r, known := l.answers[service]
-	if !known {
-		if r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", name, recordType); err != nil {
-			return nil, err
-		}
-		l.answers[service] = r
+	r, err := l.answer(x)
+	if err != nil {
+		return nil, err
 	}
 	if len(r.Answers) == 0 {
 		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s); `berth explain %s` says why",
 			r.Name, r.Status, plain.Operand(service))}, nil
 	}
-	if partial && proof == proxied.Served && r.Type != "SRV" && !anyAt(l.services[service], r.Answers[0].Data) {
+	switch why := inventory.WhyLeftAlone(l.e, r, service, l.services[service]); {
+	case why != "" && a.Unproven != "":
 		l.leftAlone = append(l.leftAlone, service)
-		l.notes = append(l.notes, service+" is left alone: "+proxied.WhyYields(service))
+		l.notes = append(l.notes, service+" is left alone, and resolves as it did without its label: "+a.Unproven)
+	case why != "":
+		l.leftAlone = append(l.leftAlone, service)
+		l.notes = append(l.notes, service+" is left alone: "+why)
+	case a.Unproven != "":
+		l.notes = append(l.notes, "a route of "+service+" is not proven: "+a.Unproven)
+	case a.Verdict != choice.Chosen: // it is as ready as it can be, so scripts go on
+		l.notes = append(l.notes, "DNS omits "+inventory.Shown(l.e, x)+" from "+service+": "+a.Reason)
 	}
 	return nil, nil
+}
+
+// answer returns what DNS has for the service of an instance.
+func (l *catalogLook) answer(x *berth.HealthEntry) (r berth.Resolution, err error) {
+	r, known := l.answers[x.Service.Name]
+	switch {
+	case known:
+	case serviceurl.IsHostName(x): // an upstream may have the name
+		r, err = inventory.Resolve(l.e, x.Service.Name)
+	default:
+		r, err = l.e.Agent.Agent().Resolve(l.e.Ctx, "", l.nameInDNS(x), "SRV")
+	}
+	if err == nil {
+		l.answers[x.Service.Name] = r
+	}
+	return r, err
 }
 
 // findLocal returns the containers of the agent's host that the name means, and the agent's reports of all.
@@ -414,7 +422,7 @@ func (l *catalogLook) judgeContainer(c localContainer, r berth.ContainerReport) 
 		if err != nil {
 			return out, err
 		}
-		other := l.otherName(entries[i].Service)
+		other := l.otherName(entries[i])
 		named = named || other == nil
 		out.faults, out.inDNS = append(out.faults, faults...), append(out.inDNS, other...)
 		l.judged = append(l.judged, inventory.Shown(l.e, entries[i]))

@@ -8,6 +8,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/choice"
 	"berth/internal/client"
+	"berth/internal/failover"
 )
 
 // Rules returns those by which the agent's DNS chooses among the instances of one service.
@@ -31,4 +32,12 @@ func Rules(e *cli.Env, entries []*berth.HealthEntry) (choice.Rules, error) {
 		}
 	}
 	return choice.Rules{OnlyPassing: r.OnlyPassing, LastKnown: r.LastKnown, Failed: choice.NewHosts(r.FailedHosts)}, err
+}
+
+// Failovers returns those of `berth failover`. It takes up to 2 s, because the agent asks the other datacenters.
+func Failovers(e *cli.Env) (all []failover.Status) {
+	quiet := e.Agent.Stale()
+	quiet.Warn = nil
+	all, _ = quiet.Failover().List(e.Ctx) // an older agent has none
+	return all
 }

@@ -2,23 +2,20 @@ package servicecmd
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
 	"berth/internal/backoff"
 	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/domains"
-	"berth/internal/failover"
-	"berth/internal/proxied"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
@@ -55,9 +52,7 @@ func showNames(e *cli.Env, list []domains.Domain, changed bool) {
 }
 
 func readNames(e *cli.Env, list []domains.Domain) (hostNames, error) {
-	filter := fmt.Sprintf("%q in ServiceMeta or ServiceMeta[%q] matches %s",
-		proxied.MetaScheme, berth.MetaNames, client.Quote(`\.( |=|$)`))
-	services, err := e.Agent.Stale().Catalog().Services(e.Ctx, client.CatalogQuery{Filter: filter})
+	services, err := e.Agent.Stale().Catalog().Services(e.Ctx, client.WithHostNames)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +73,7 @@ func readNames(e *cli.Env, list []domains.Domain) (hostNames, error) {
 }
 
 func (n hostNames) add(x *berth.HealthEntry) {
-	if proxied.Is(x.Service.Meta) {
+	if serviceurl.IsHostName(x) {
 		n[x.Service.Name] = append(n[x.Service.Name], x)
 		return
 	}
@@ -91,12 +86,14 @@ func (n hostNames) add(x *berth.HealthEntry) {
 
 // awaitProof reports whether a host is about to ask its proxy. It does not for a container that is stopped or unhealthy.
 func (n hostNames) awaitProof() bool {
-	for _, x := range slices.Concat(slices.Collect(maps.Values(n))...) {
-		down := slices.ContainsFunc(x.Checks, func(c *berth.Check) bool {
-			return c.CheckID == berth.DockerCheckPrefix+x.Service.ID && c.Status == berth.StatusCritical
-		})
-		if proxied.ProofOf(x.Service.Meta) == proxied.Pending && !down {
-			return true
+	for _, entries := range n {
+		for i, a := range (choice.Rules{}).Assess(entries) {
+			down := slices.ContainsFunc(entries[i].Checks, func(c *berth.Check) bool {
+				return c.CheckID == berth.DockerCheckPrefix+entries[i].Service.ID && c.Status == berth.StatusCritical
+			})
+			if a.Pending && !down {
+				return true
+			}
 		}
 	}
 	return false
@@ -105,16 +102,14 @@ func (n hostNames) awaitProof() bool {
 // print shows what the agent's DNS returns for each name, and below that why a host does not have it.
 func (n hostNames) print(e *cli.Env) {
 	names := slices.Sorted(maps.Keys(n))
-	rows := make([][]string, len(names))
-	elsewhere := make([]bool, len(names))
-	failovers := sync.OnceValue(func() []failover.Status { return readFailovers(e) })
+	rows, leftAlone := make([][]string, len(names)), make([]string, len(names))
 	var g errgroup.Group
 	g.SetLimit(namesParallel)
 	for i, name := range names {
 		g.Go(func() error {
-			addresses, foreign := leadsTo(e, name, n[name])
-			elsewhere[i] = foreign && serviceurl.IsProxied(n[name]) && !failedOver(failovers(), name)
-			rows[i] = []string{name, cmp.Or(addresses, "no address"), nameState(n[name], addresses != "", elsewhere[i])}
+			r, err := inventory.Resolve(e, name)
+			leftAlone[i] = inventory.WhyLeftAlone(e, r, name, n[name])
+			rows[i] = []string{name, leadsTo(r, err, n[name]), nameState(n[name], leftAlone[i] != "")}
 			return nil
 		})
 	}
@@ -122,11 +117,8 @@ func (n hostNames) print(e *cli.Env) {
 	e.Table(append([][]string{{"Name", "Leads to", "State"}}, rows...))
 	affected := map[string][]string{} // by the reason
 	for i, name := range names {
-		for _, x := range n[name] {
-			why := whyNotTaken(x)
-			if why == "" && elsewhere[i] && proxied.ServesAPart(x) {
-				why = proxied.WhyYields(name)
-			}
+		for k, a := range (choice.Rules{}).Assess(n[name]) {
+			why := cmp.Or(whyNotTaken(n[name][k].Node.Name, a), leftAlone[i])
 			if why != "" && !slices.Contains(affected[why], name) {
 				affected[why] = append(affected[why], name)
 			}
@@ -138,53 +130,44 @@ func (n hostNames) print(e *cli.Env) {
 	}
 }
 
-func failedOver(all []failover.Status, service string) bool {
-	return slices.ContainsFunc(all, func(s failover.Status) bool {
-		return s.Service == service && s.FailedOver()
-	})
-}
-
-// leadsTo returns the addresses of a name, each with the host whose instance has it. foreign says that one is no instance's.
-func leadsTo(e *cli.Env, name string, entries []*berth.HealthEntry) (_ string, foreign bool) {
-	r, err := e.Agent.Agent().Resolve(e.Ctx, "", proxied.Sample(name), "")
+// leadsTo returns the addresses of a response, each with the host whose instance has it.
+func leadsTo(r berth.Resolution, err error, entries []*berth.HealthEntry) string {
 	if err != nil {
-		return "unknown: " + err.Error(), false
+		return "unknown: " + err.Error()
 	}
 	var addresses []string
 	for _, record := range r.Answers {
-		at := func(x *berth.HealthEntry) bool { return cmp.Or(x.Service.Address, x.Node.Address) == record.Data }
-		if i := slices.IndexFunc(entries, at); i >= 0 {
-			addresses = append(addresses, record.Data+" ("+entries[i].Node.Name+")")
+		if node := inventory.HostAt(entries, record.Data); node != "" {
+			addresses = append(addresses, record.Data+" ("+node+")")
 		} else if record.Type == r.Type {
-			addresses, foreign = append(addresses, record.Data), true
+			addresses = append(addresses, record.Data)
 		}
 	}
 	slices.Sort(addresses)
-	return strings.Join(addresses, ", "), foreign
+	return cmp.Or(strings.Join(addresses, ", "), "no address")
 }
 
-func nameState(entries []*berth.HealthEntry, resolves, elsewhere bool) string {
-	switch claimed := len(choice.Claiming(entries)) > 0; {
-	case claimed && elsewhere:
-		return "left alone"
-	case claimed:
-		return "taken"
-	case resolves && slices.ContainsFunc(entries, func(x *berth.HealthEntry) bool { return proxied.LeftAlone(x.Service.Meta) }):
-		return "left alone"
-	case proxied.BestProof(entries, func(*berth.HealthEntry) bool { return true }) == proxied.Pending:
+func nameState(entries []*berth.HealthEntry, leftAlone bool) string {
+	asked := func(a choice.Assessment) bool { return !a.Pending }
+	switch {
+	case !slices.ContainsFunc((choice.Rules{}).Assess(entries), asked):
 		return "waiting"
+	case leftAlone:
+		return "left alone"
+	case len(choice.Claiming(entries)) > 0:
+		return "taken"
 	}
 	return "not proven"
 }
 
-// whyNotTaken says what an instance lacks, or returns "".
-func whyNotTaken(x *berth.HealthEntry) string {
-	switch state, cause := (choice.Rules{}).State(x); {
-	case state == choice.Up || x.Service.Meta[proxied.MetaUnproven] != "":
-		return proxied.WhyUnproven(x)
-	case state == choice.Drained:
-		return "on " + x.Node.Name + ", it is drained"
+// whyNotTaken says what the instance of a node lacks, or returns "".
+func whyNotTaken(node string, a choice.Assessment) string {
+	switch failedProof := a.Unproven != "" && !a.Pending; {
+	case a.State == choice.Up || failedProof:
+		return a.Unproven
+	case a.State == choice.Drained:
+		return "on " + node + ", it is drained"
 	default:
-		return "on " + x.Node.Name + ", the " + choice.Describe(cause)
+		return "on " + node + ", the " + choice.Describe(a.Cause)
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"berth/internal/choice"
 	"berth/internal/client"
 	"berth/internal/failover"
-	"berth/internal/proxied"
 	"berth/internal/text/plain"
 )
 
@@ -115,7 +114,7 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 		e.Stdout = e.Stderr
 	}
 	ask := false
-	failovers := sync.OnceValue(func() []failover.Status { return readFailovers(e) })
+	failovers := sync.OnceValue(func() []failover.Status { return inventory.Failovers(e) })
 	var seen []string
 	for _, x := range chosen {
 		name := x.Service.Name
@@ -131,10 +130,8 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 				text, none = "on "+hosts+", "+there, true
 			}
 		}
-		if none && proxied.Is(x.Service.Meta) && proxied.ServesAPart(x) && e.Flags.Client.Datacenter == "" {
-			if _, foreign := leadsTo(e, name, all); foreign {
-				text, none = textLeftAlone, false
-			}
+		if (none || text == textNoProvenNow) && isLeftAlone(e, name, all) {
+			text, none = textLeftAlone, false
 		}
 		e.Printf("%s: %s", name, text)
 		if lost := namesLost(rules, all, chosen); !none && len(lost) > 0 { // no prompt: a redeploy drains the last of a tag

@@ -14,50 +14,14 @@ import (
 	"berth/internal/client"
 	"berth/internal/failover"
 	"berth/internal/problems"
-	"berth/internal/proxied"
+	"berth/internal/serviceurl"
 )
 
 const (
 	textNoProvenHost = "no host will be left whose proxy has served it: "
+	textNoProvenNow  = "no host whose proxy has served it is healthy now"
 	textLeftAlone    = "berth has left this name alone, so a drain does not move it"
 )
-
-// standing counts the instances of a service by what DNS does with them.
-type standing struct {
-	regular, backups int // healthy
-	held             int // returned because their proxy still routes them
-	leftAlone        int
-	paths            int    // the most that one host serves
-	unproven         string // why a healthy host does not have a proxied name
-	warning          string // why an instance in warning does not count
-}
-
-// newStanding counts the instances with the given proof or a better one: DNS falls back on the others, but they may not serve.
-func newStanding(rules choice.Rules, entries []*berth.HealthEntry, proof proxied.Proof) (s standing) {
-	paths := proxied.Paths{}
-	for i, a := range rules.Assess(entries) {
-		switch x := entries[i]; {
-		case a.Verdict == choice.Chosen && rules.Health(x) == choice.Held:
-			s.held++
-		case a.State == choice.Failing && a.Cause.Status == berth.StatusWarning:
-			s.warning = "; " + inventory.Place(x) + " is in warning, and dns_config.only_passing is set"
-		case a.State != choice.Up:
-		case a.Verdict == choice.LeftAlone:
-			s.leftAlone++
-			s.unproven = a.Reason
-		case proof.Beats(proxied.ProofOf(x.Service.Meta)):
-			s.unproven = proxied.WhyUnproven(x)
-		case a.Verdict.Unrouted():
-		case choice.IsBackup(x.Service):
-			s.backups++
-		default:
-			s.regular++
-			paths.Add(x.Node.Name, x.Service.Meta)
-		}
-	}
-	s.paths = paths.Most()
-	return s
-}
 
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
 func drainOutlook(
@@ -70,41 +34,53 @@ func drainOutlook(
 			drained[i] = &berth.HealthEntry{Node: x.Node, Service: x.Service, Checks: []*berth.Check{drain}}
 		}
 	}
-	policy := choice.PolicyOf(all...)
-	proof := proxied.BestProof(all, func(x *berth.HealthEntry) bool { return policy.Allows(rules.Health(x)) })
-	before, after := newStanding(rules, all, proof), newStanding(rules, drained, proof)
-	switch healthy := before.regular + before.backups; {
-	case healthy == 0 && before.leftAlone > 0 && len(choice.Claiming(all)) == 0:
-		return textLeftAlone, false
+	before, after := rules.Standing(all, all), rules.Standing(drained, all)
+	switch healthy := before.Regular + before.Backups; {
 	case healthy == 0:
-		return unhealthyOutlook(before.held > 0 && after.held == 0, before.unproven)
-	case after.regular == 0 && after.backups > 0:
+		return unhealthyOutlook(before.Held > 0 && after.Held == 0, before.Unproven)
+	case after.Regular == 0 && after.Backups > 0:
 		return "no regular instance will be left: " + service + " will lead to its backups", false
-	case after.regular == 0:
-		return emptyOutlook(service, rules, after, failoverTarget(failovers(), service)) + after.warning, true
-	case after.paths < before.paths:
+	case after.Regular == 0:
+		text = emptyOutlook(service, rules, after, failoverTarget(failovers(), service))
+		if after.Warned != nil {
+			text += "; " + inventory.Place(after.Warned) + " is in warning, and dns_config.only_passing is set"
+		}
+		return text, true
+	case after.Paths < before.Paths:
 		return "no host will be left that serves all of its paths", true
-	case after.regular == 1:
+	case after.Regular == 1:
 		text = "1 healthy instance will be left"
 	default:
-		text = fmt.Sprintf("%d healthy instances will be left", after.regular)
+		text = fmt.Sprintf("%d healthy instances will be left", after.Regular)
 	}
-	if after.backups > 0 {
+	if after.Backups > 0 {
 		text += ", besides the backups"
 	}
 	return text, false
 }
 
+// isLeftAlone reports whether a service is a name in proxy labels that keeps an address that it has elsewhere.
+func isLeftAlone(e *cli.Env, name string, all []*berth.HealthEntry) bool {
+	if !serviceurl.IsProxied(all) {
+		return false
+	}
+	var r berth.Resolution
+	if e.Flags.Client.Datacenter == "" { // the agent resolves no other datacenter's host names
+		r, _ = inventory.Resolve(e, name) // without it, the catalog's word stands
+	}
+	return inventory.WhyLeftAlone(e, r, name, all) != ""
+}
+
 // emptyOutlook says where a name will lead without a healthy instance. standby is its failover datacenter, or "".
-func emptyOutlook(service string, rules choice.Rules, after standing, standby string) string {
+func emptyOutlook(service string, rules choice.Rules, after choice.Standing, standby string) string {
 	text := "no healthy instance will be left: " + service
 	switch {
 	case standby != "":
 		return text + " will fail over to " + standby
-	case after.held > 0:
+	case after.Held > 0:
 		return text + " will lead to a host whose proxy still routes it"
-	case after.unproven != "":
-		return textNoProvenHost + after.unproven
+	case after.Unproven != "":
+		return textNoProvenHost + after.Unproven
 	case rules.LastKnown:
 		return text + " will keep its last addresses, although they are drained (dns_config.empty_service)"
 	}
@@ -120,7 +96,7 @@ func unhealthyOutlook(takesLastHeld bool, unproven string) (text string, none bo
 	case takesLastHeld:
 		return "no instance is healthy now, and the name will lose the last host whose proxy still routes it", false
 	case unproven != "":
-		return "no host whose proxy has served it is healthy now", false
+		return textNoProvenNow, false
 	}
 	return "no instance is healthy now", false
 }
@@ -131,7 +107,7 @@ var tagInName = regexp.MustCompile(`^[\w.-]+$`)
 func namesLost(rules choice.Rules, all, chosen []*berth.HealthEntry) []string {
 	stays := map[string]bool{}
 	for _, x := range all {
-		if rules.Health(x) != choice.Healthy || proxied.Is(x.Service.Meta) {
+		if rules.Health(x) != choice.Healthy || serviceurl.IsHostName(x) {
 			continue
 		}
 		has := func(name string) { stays[name] = stays[name] || !slices.Contains(chosen, x) }
@@ -163,14 +139,6 @@ func otherRules(e *cli.Env, rules choice.Rules, all []*berth.HealthEntry) (_ cho
 	}
 	rules.OnlyPassing = !rules.OnlyPassing
 	return rules, hosts
-}
-
-// readFailovers takes up to 2 s, because the agent asks the other datacenters.
-func readFailovers(e *cli.Env) (all []failover.Status) {
-	quiet := e.Agent.Stale()
-	quiet.Warn = nil
-	all, _ = quiet.Failover().List(e.Ctx) // an older agent has none
-	return all
 }
 
 // failoverTarget returns the first of a service's failover datacenters that has a healthy instance, or "".

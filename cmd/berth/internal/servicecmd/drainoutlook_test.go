@@ -29,7 +29,7 @@ func TestDrainOutlook_ProxiedNames(t *testing.T) {
 		hosts, want string // the first host is drained
 		asks        bool
 	}{
-		{"alone", "so a drain does not move it", false},
+		{"alone", "has served it is healthy now", false},
 		{"unhealthy", "no instance is healthy now", false},
 		{"unhealthy alone", "has served it is healthy now", false},
 		{"alone unhealthy", "has served it is healthy now", false},
