@@ -231,11 +231,11 @@ func (r *resolver) resolve(q dnsQuery) string {
 	switch {
 	case q.client.network == "tcp":
 		conn = r.dial("tcp", nil)
-		defer conn.Close()
+		defer func() { _ = conn.Close() }()
 	case conn == nil:
 		conn = r.dial("udp", &net.UDPAddr{IP: net.ParseIP(q.client.source)})
 		r.sockets[q.client] = conn
-		r.t.Cleanup(func() { conn.Close() })
+		r.t.Cleanup(func() { _ = conn.Close() })
 	}
 	response, _, err := (&dns.Client{Timeout: patience}).ExchangeWithConn(q.message(), conn)
 	if err != nil {

@@ -35,8 +35,8 @@ func serveUpstreams(t *testing.T) {
 			go func() { _ = s.ActivateAndServe() }() // it ends with an error when its socket is closed
 		}
 		t.Cleanup(func() {
-			packets.Close()
-			listener.Close()
+			_ = packets.Close()
+			_ = listener.Close()
 		})
 	}
 }
