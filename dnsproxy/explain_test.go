@@ -130,3 +130,10 @@ func TestExplain_HasTheResponseOfResolve(t *testing.T) {
 		}
 	}
 }
+
+func TestExplain_NamesNoSourceForARefusedClient(t *testing.T) {
+	s := start(t, sample(), func(c *Config) { c.Access.Allow = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} })
+	r, err := s.Explain(t.Context(), "web.service.consul", "")
+	testutil.NoError(t, err)
+	testutil.Equal(t, []any{r.Status, r.Decision == nil}, []any{"REFUSED", true})
+}

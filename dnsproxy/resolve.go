@@ -68,7 +68,7 @@ func (s *Server) resolve(ctx context.Context, name string, t uint16, explain boo
 		return out, fmt.Errorf("the answer of DNS cannot be read: %w", err)
 	}
 	out.Status = dns.RcodeToString[m.Rcode]
-	if explain && unsupported(q) == dns.RcodeSuccess {
+	if explain && s.admits(thisHost.Addr()) && unsupported(q) == dns.RcodeSuccess { // else no source was asked
 		if plan == nil { // the reply is from memory, which has no reasons
 			plan = new(s.resolver.Await(ctx, q, s.resolver.Resolve(set, q)))
 		}

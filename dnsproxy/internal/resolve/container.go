@@ -143,7 +143,7 @@ func (b *build) fromHost(v View, name, tag string, srv srvService) (Plan, bool) 
 
 // comesLast reports whether a name in proxy labels leads to its instances only if nothing else has an address for it.
 func (z *Resolver) comesLast(name string, entries []*berth.HealthEntry) bool {
-	needsProof := slices.ContainsFunc(entries, isProxied) && z.hosts.needsProof(name)
+	needsProof := z.hosts.needsProof(name) && slices.ContainsFunc(entries, isProxied)
 	return needsProof && !z.hosts.mayReserve(name, holders(entries, name), z.checkRules())
 }
 

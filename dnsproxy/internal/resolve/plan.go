@@ -12,7 +12,7 @@ import (
 
 // Plan is what a source has decided about a query, and why.
 type Plan struct {
-	// outcome is a *response.Response, or else what it takes to get one: a *forwarding, an *alias to follow, a
+	// outcome is a *response.Response, or else what it takes to get one: a *Forwarding, an *alias to follow, a
 	// *remoteQuery, or a *refresh or an *inquiry to wait for.
 	outcome any
 	why

@@ -31,14 +31,17 @@ func shownRecords(r berth.Resolution) string {
 	return plain.Some(recordsOf(r), few, plain.Line)
 }
 
-// explainDecision prints where a name without a service leads, and which source has decided that. It returns what it has
-// printed, which is nothing for the mistyped name of a service or container.
-func (m *nameMatch) explainDecision(arg string) *berth.Resolution {
+// explainDecision prints where a name without a service leads, and which source has decided that. It prints nothing for the
+// mistyped name of a service or container.
+func (m *nameMatch) explainDecision(arg string) {
 	e, r := m.e, m.askDNS(asciiHost(dnsName(arg)))
-	d := r.Decision
+	d, result := r.Decision, newExplanation(nil, nil)
 	if d == nil || (len(r.Answers) == 0 && !strings.Contains(m.name, ".")) {
-		return nil
+		e.Result(result)
+		return
 	}
+	result.DNS = &r
+	e.Result(result)
 	field(e, "Name", dnsName(r.Name))
 	if len(r.Answers) > 0 && r.Answers[0].Type == "CNAME" {
 		field(e, "Alias", "it is a CNAME of "+dnsName(r.Answers[0].Data))
@@ -51,7 +54,6 @@ func (m *nameMatch) explainDecision(arg string) *berth.Resolution {
 	}
 	field(e, "Forwarded to", strings.Join(d.Upstreams, ", "))
 	field(e, "Why", d.Detail)
-	return &r
 }
 
 // noteDecision returns what DNS does with a host name or a service's full name, and says so if another source has that.

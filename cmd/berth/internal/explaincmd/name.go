@@ -265,9 +265,7 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 			return explainFailed(m.e, err)
 		}
 	}
-	result := newExplanation(nil, nil)
-	result.DNS = m.explainDecision(arg)
-	m.e.Result(result)
+	m.explainDecision(arg)
 	if causes := m.whyAbsent(); len(causes) > 0 {
 		m.e.Nothing(fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n")))
 		return 1
