@@ -71,6 +71,7 @@ const (
 	DNSFailedOver   DNSReason = "failed-over"
 	DNSReserved     DNSReason = "reserved"
 	DNSProposed     DNSReason = "proposed"
+	DNSAlias        DNSReason = "alias"
 	DNSHidden       DNSReason = "hidden"
 	DNSPartialProof DNSReason = "partial-proof"
 	DNSUnproven     DNSReason = "unproven"

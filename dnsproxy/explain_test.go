@@ -12,6 +12,8 @@ import (
 	"berth/dnsproxy/forward"
 	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
+
+	"github.com/miekg/dns"
 )
 
 // wantDecision compares source, match, service@datacenter, upstreams, the name that is left alone, and the reason. It asks
@@ -96,6 +98,18 @@ func TestExplain_NamesInProxyLabels(t *testing.T) {
 		wantDecision(t, d.Server, wiki, c.withRecord)
 		wantDecision(t, d.Server, other, "host-name "+other+" "+other+"@dc1"+c.reasonElse)
 	}
+	u.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {
+		if r.Question[0].Name != "docs.my.test." {
+			return false
+		}
+		m := new(dns.Msg).SetReply(r)
+		for _, text := range []string{"docs.my.test. 60 CNAME " + wiki + ".", wiki + ". 60 A 192.0.2.1"} {
+			rr, _ := dns.NewRR(text)
+			m.Answer = append(m.Answer, rr)
+		}
+		return w.WriteMsg(m) == nil
+	})
+	wantDecision(t, d.Server, "docs.my.test", "upstream "+u.Addr+" alias")
 	d.run(wiki, label(proxied.Served, unhealthy))
 	wantDecision(t, d.Server, wiki, "host-name "+wiki+" "+wiki+"@dc1 no-healthy-instance")
 	d.run(wiki)

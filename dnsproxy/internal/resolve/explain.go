@@ -38,8 +38,12 @@ func (z *Resolver) Explain(set *Settings, q *wire.Query, p Plan, reply []byte) *
 	if i := slices.IndexFunc(sources, func(s source) bool { return s.name == p.source }); i >= 0 {
 		d.Summary = sources[i].summary
 	}
-	if f != nil {
+	if f = cmp.Or(f, p.forwarded); f != nil {
 		d.Upstreams = set.upstreams(f.Rule)
+	}
+	if p.aliasOf != "" {
+		d.Reason = berth.DNSAlias
+		d.Detail = "it is a CNAME of " + p.aliasOf + ", but keeps the upstream's address, since no proxy has served it under this name"
 	}
 	if name := z.passedOver(q, p); name != "" {
 		if d.LeftAlone = strings.TrimSuffix(name, "."); d.Reason != berth.DNSReserved {

@@ -51,6 +51,9 @@ type why struct {
 	service    string // whose instances the response is about
 	datacenter string // of those instances
 
+	forwarded *Forwarding // whose reply the response is made from
+	aliasOf   string      // the target of a CNAME that the response omits
+
 	claim claim // of a host name
 	lack  lack
 }

@@ -109,6 +109,7 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p Plan) Plan {
 	if r == nil || q.Type == dns.TypeCNAME || q.Type == dns.TypeANY {
 		return p
 	}
+	p.forwarded = p.Forwarding()
 	var chain []response.Record
 	for _, rr := range matching(r.Answer, isCNAME) {
 		chain = append(chain, recordOf(rr))
@@ -117,13 +118,17 @@ func (in *inquiry) withLocalTargets(q *wire.Query, p Plan) Plan {
 			continue
 		}
 		in.targets++
+		keep := func() Plan {
+			p.outcome, p.aliasOf = once(in.besideAddress(q, r)), dotted(target.Name())
+			return p
+		}
 		if in.keepsAddress(q, target) {
-			return Plan{once(in.besideAddress(q, r)), p.why}
+			return keep()
 		}
 		switch local := in.byType(target); {
 		case !local.isAlias() && (local.Response() == nil || local.missing()):
 		case in.within(hostScope{proposals: true}, q).isHostName(): // no proxy has served this name, so it keeps its address
-			return Plan{once(in.besideAddress(q, r)), p.why}
+			return keep()
 		case local.isAlias():
 			return Plan{&alias{in.build(q), dotted(target.Name()), rr.TTL}, p.why}
 		case local.Response().Rcode != dns.RcodeSuccess:
