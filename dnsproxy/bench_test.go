@@ -44,7 +44,7 @@ func newHandler(t testing.TB, c *catalog, name string, typ uint16, edns bool, ch
 }
 
 func (h *handler) once() []byte {
-	reply, _ := h.s.respondGuarded(&h.q, h.raw, h.out, h.c)
+	reply, _ := h.s.handleGuarded(&h.q, h.raw, h.out, h.c)
 	return reply
 }
 
@@ -78,7 +78,7 @@ func (h *handler) cached(t testing.TB, records ...string) {
 		defer h.s.forwarder.Wait()
 		return h.s.forwarder.Run(ctx)
 	})
-	_, later := h.s.respondGuarded(&h.q, h.raw, h.out, h.c)
+	_, later := h.s.handleGuarded(&h.q, h.raw, h.out, h.c)
 	for range 4 {
 		h.s.respondLater(context.Background(), &h.q, later, h.out, h.c)
 	}

@@ -35,7 +35,7 @@ func FuzzRespond(f *testing.F) {
 		for _, client := range []string{"127.0.0.1:53", "10.0.0.1:53", "8.8.8.8:53"} {
 			for _, tcp := range []bool{false, true} {
 				q := &wire.Query{Src: netip.MustParseAddrPort(client), TCP: tcp}
-				reply, _ := s.respond(q, raw, make([]byte, 0, dns.MaxMsgSize), s.stats.reader())
+				reply, _ := s.handle(q, raw, make([]byte, 0, dns.MaxMsgSize), s.stats.reader())
 				if len(s.stats.readers) > 1000 {
 					s.stats.readers = nil
 				}

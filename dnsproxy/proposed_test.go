@@ -116,7 +116,7 @@ func (d *ownDomain) want(name, typ, want string) {
 
 func (d *ownDomain) inReadLoop(name string) bool {
 	raw, _ := dnstest.Message(name, "A").Pack()
-	_, later := d.respond(&wire.Query{Src: thisHost}, raw, nil, d.inProcess)
+	_, later := d.handle(&wire.Query{Src: thisHost}, raw, nil, d.inProcess)
 	return later == nil
 }
 

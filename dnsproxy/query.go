@@ -13,9 +13,9 @@ import (
 	"github.com/miekg/dns"
 )
 
-// respond makes the reply to a packet in out; nil means that the client gets none. If later is set, the answer needs other
+// handle makes the reply to a packet in out; nil means that the client gets none. If later is set, the answer needs other
 // hosts: the caller then calls respondLater with this plan.
-func (s *Server) respond(q *wire.Query, raw, out []byte, c *counters) (reply []byte, later *resolve.Plan) {
+func (s *Server) handle(q *wire.Query, raw, out []byte, c *counters) (reply []byte, later *resolve.Plan) {
 	c.queries.Add(1)
 	if q.TCP {
 		c.tcp.Add(1)

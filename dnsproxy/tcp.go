@@ -103,7 +103,7 @@ func (t *tcpConn) answerNow(ctx context.Context) (rest func()) {
 	defer tcpScratches.Put(scratch)
 	q := &scratch.q
 	q.Src, q.TCP = t.src, true
-	reply, later := t.s.respondGuarded(q, t.stream.next(), scratch.out[:0], t.c)
+	reply, later := t.s.handleGuarded(q, t.stream.next(), scratch.out[:0], t.c)
 	if later != nil {
 		own := q.Clone()
 		return func() { t.askOthers(ctx, own, later) }
@@ -135,7 +135,7 @@ func (t *tcpConn) answerArrived(ctx context.Context) bool {
 			flush()
 			return false
 		}
-		reply, later := t.s.respondGuarded(q, msg, scratch.out[:0], t.c)
+		reply, later := t.s.handleGuarded(q, msg, scratch.out[:0], t.c)
 		scratch.framed = appendMessage(scratch.framed, reply)
 		if (later != nil || len(scratch.framed) >= tcpBatch) && !flush() {
 			return false
@@ -175,7 +175,7 @@ func (t *tcpConn) send(framed []byte) bool {
 // answerWhole makes the reply to a message. It blocks until there is one; nil means that the client gets none. later is
 // the plan, if it has needed other hosts.
 func (s *Server) answerWhole(ctx context.Context, q *wire.Query, msg []byte, c *counters) (reply []byte, later *resolve.Plan) {
-	if reply, later = s.respondGuarded(q, msg, make([]byte, 0, 1024), c); later != nil {
+	if reply, later = s.handleGuarded(q, msg, make([]byte, 0, 1024), c); later != nil {
 		reply = s.awaitOthers(ctx, q, later, c)
 	}
 	return reply, later

@@ -18,7 +18,7 @@ func (s *Server) serveUDP(ctx context.Context, r *socket.Reader) {
 			raw, src := b.Packet(i)
 			q.Src = src
 			out := b.Room()
-			reply, later := s.respondGuarded(q, raw, out, c)
+			reply, later := s.handleGuarded(q, raw, out, c)
 			if later != nil && !s.askOthers(ctx, q, later, b.Return(i), c) {
 				reply = s.withoutSlot(q, later, out, c)
 			}
@@ -27,10 +27,10 @@ func (s *Server) serveUDP(ctx context.Context, r *socket.Reader) {
 	})
 }
 
-// respondGuarded is respond, with SERVFAIL after a panic.
-func (s *Server) respondGuarded(q *wire.Query, raw, out []byte, c *counters) (reply []byte, later *resolve.Plan) {
+// handleGuarded is handle, with SERVFAIL after a panic.
+func (s *Server) handleGuarded(q *wire.Query, raw, out []byte, c *counters) (reply []byte, later *resolve.Plan) {
 	defer s.guard(q, out, &reply, c)
-	return s.respond(q, raw, out, c)
+	return s.handle(q, raw, out, c)
 }
 
 // askOthers starts to answer a question that needs other hosts, and does not wait; false: too many questions wait already.
