@@ -63,22 +63,29 @@ type Decision struct {
 // DNSReason says why a response is not simply what its source has for the name.
 type DNSReason string
 
-// The values of DNSReason. The last three say why Decision.LeftAlone does not decide.
+// The values of DNSReason. The last four say why Decision.LeftAlone does not decide.
 const (
 	DNSUnavailable  DNSReason = "unavailable"
 	DNSNotForwarded DNSReason = "not-forwarded"
+	DNSNoUpstream   DNSReason = "no-upstream"
+	DNSBlocked      DNSReason = "blocked"
+	DNSOtherTypes   DNSReason = "other-types"
 	DNSNoInstance   DNSReason = "no-healthy-instance"
 	DNSFailedOver   DNSReason = "failed-over"
 	DNSReserved     DNSReason = "reserved"
 	DNSProposed     DNSReason = "proposed"
 	DNSAlias        DNSReason = "alias"
+	DNSSameAddress  DNSReason = "same-address"
 	DNSHidden       DNSReason = "hidden"
 	DNSPartialProof DNSReason = "partial-proof"
 	DNSUnproven     DNSReason = "unproven"
 )
 
-// LeavesAlone reports whether a container's host name or wildcard keeps an address that it has elsewhere, or would if
-// the upstreams responded. It is false without a Decision.
+// LeavesAlone reports whether a container's host name or wildcard leads elsewhere than to its instances, or would if the
+// upstreams responded. It is false without a Decision.
 func (r Resolution) LeavesAlone(name string) bool {
-	return r.Decision != nil && r.Decision.LeftAlone == name && (len(r.Answers) > 0 || r.Status == "SERVFAIL")
+	if r.Decision == nil || r.Decision.Reason == DNSSameAddress {
+		return false
+	}
+	return r.Decision.LeftAlone == name && (len(r.Answers) > 0 || r.Status == "SERVFAIL")
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"berth"
@@ -150,4 +151,22 @@ func TestExplain_NamesNoSourceForARefusedClient(t *testing.T) {
 	r, err := s.Explain(t.Context(), "web.service.consul", "")
 	testutil.NoError(t, err)
 	testutil.Equal(t, []any{r.Status, r.Decision == nil}, []any{"REFUSED", true})
+}
+
+func TestExplain_AsksAFailingUpstreamOnce(t *testing.T) {
+	u := dnstest.NewUpstream(t)
+	var askedForIPv6 atomic.Bool
+	u.Behave(func(w dns.ResponseWriter, r *dns.Msg) bool {
+		askedForIPv6.CompareAndSwap(false, r.Question[0].Qtype == dns.TypeAAAA)
+		return dnstest.Rcode(dns.RcodeServerFailure)(w, r)
+	})
+	s := start(t, sample(), upstreams(u))
+	wantDecision(t, s, "www.public.test", "upstream "+u.Addr+" no-upstream")
+	testutil.Equal(t, askedForIPv6.Load(), false)
+
+	u.Behave(nil) // a name with only the other family still gets its address
+	u.Set(t, testSOA, "six.public.test. 60 AAAA 2001:db8::1")
+	r, err := s.Explain(t.Context(), "six.public.test", "")
+	testutil.NoError(t, err)
+	testutil.Equal(t, []any{r.Type, len(r.Answers)}, []any{"AAAA", 1})
 }

@@ -44,7 +44,8 @@ func (s *Server) resolveName(ctx context.Context, name, recordType string, expla
 	}
 	name = dns.Fqdn(name)
 	out, err := s.resolve(ctx, name, types[0], explain)
-	if err == nil && len(out.Answers) == 0 && len(types) > 1 {
+	timedOut := out.Decision != nil && out.Decision.Reason == berth.DNSNoUpstream // a second query would double the wait
+	if err == nil && len(out.Answers) == 0 && len(types) > 1 && !timedOut {
 		if other, err := s.resolve(ctx, name, types[1], explain); err == nil && len(other.Answers) > 0 {
 			return other, nil
 		}
@@ -54,7 +55,11 @@ func (s *Server) resolveName(ctx context.Context, name, recordType string, expla
 
 func (s *Server) resolve(ctx context.Context, name string, t uint16, explain bool) (berth.Resolution, error) {
 	out := berth.Resolution{Name: name, Type: dns.TypeToString[t], Answers: []berth.DNSRecord{}}
-	question, err := new(dns.Msg).SetQuestion(name, t).Pack()
+	query := new(dns.Msg).SetQuestion(name, t)
+	if explain {
+		query.SetEdns0(wire.MaxUDP, false) // for the extended error
+	}
+	question, err := query.Pack()
 	if err != nil {
 		return out, berth.Invalid(fmt.Sprintf("%q cannot be asked: %v", name, err))
 	}
@@ -72,7 +77,7 @@ func (s *Server) resolve(ctx context.Context, name string, t uint16, explain boo
 		if plan == nil { // the reply is from memory, which has no reasons
 			plan = new(s.resolver.Await(ctx, q, s.resolver.Resolve(set, q)))
 		}
-		out.Decision = s.resolver.Explain(set, q, *plan, reply)
+		out.Decision = s.resolver.Explain(set, q, *plan, &m)
 	}
 	for _, rr := range m.Answer {
 		h := rr.Header()

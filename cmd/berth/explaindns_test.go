@@ -41,24 +41,34 @@ func TestExplain_DNSNames(t *testing.T) {
 // A name that leads to no service keeps the exit status 1, by which scripts tell that berth has no instance for it.
 func TestExplain_NamesOfOtherSources(t *testing.T) {
 	t.Parallel()
-	upstream := dnstest.NewUpstream(t, "www.example.test. 60 A 192.0.2.1")
+	upstream := dnstest.NewUpstream(t, "www.example.test. 60 A 192.0.2.1", "rebind.example.test. 60 A 127.0.0.9")
 	conf := filepath.Join(t.TempDir(), "dnsmasq.conf")
-	testutil.NoError(t, os.WriteFile(conf, []byte("no-hosts\nno-resolv\nport=0\naddress=/dev.test/10.0.0.7\n"), 0o600))
+	testutil.NoError(t, os.WriteFile(conf, []byte("no-hosts\nno-resolv\nport=0\naddress=/dev.test/10.0.0.7\ntxt-record=text.test,a\nsrv-host=_ldap._tcp.test,nas,389\n"), 0o600))
 	a := startLive(t, "-recursor", upstream.Addr, "-config", "dnsmasq_conf: ["+conf+"]",
-		"-config", "dns_config: {static: {hosts: {printer.lan: [10.0.0.9], nas: [10.0.0.8], db.service.consul: [10.0.0.6]}}}")
+		"-config", "dns_config: {stop_rebind: local, static: {hosts: {printer.lan: [10.0.0.9], nas: [10.0.0.8], db.service.consul: [10.0.0.6]}}}")
 	a.addExternal("db", "127.0.1.1")
 	for name, want := range map[string]string{
 		"printer.lan":               "Resolves to: 10.0.0.9 Source: static",
 		"nas":                       "Resolves to: 10.0.0.8 Source: static",
 		"a.dev.test":                "Matches: dev.test",
 		"https://www.example.test/": "Forwarded to: " + upstream.Addr,
+		"www.service.example.test":  "nothing (NXDOMAIN) Source: upstream",
+		"rebind.example.test":       "stop_rebind",
+		"text.test":                 "only other types",
+		"_ldap._tcp.test":           "389 nas. Source: dnsmasq-record",
+		"9.0.0.10.in-addr.arpa":     "printer.lan. Source: static",
 		"n1.node.consul":            "Source: catalog",
 		"blue.db.service.consul":    "Instances of: db in dc1",
 	} {
 		a.run("explain", name).mustSay(t, 1, want)
 	}
-	testutil.Equal(t, a.run("explain", "mistyped").stdout, "")
+	for _, name := range []string{"mistyped", "mistyped.service.consul", ".."} {
+		testutil.Equal(t, a.run("explain", name).stdout, "")
+	}
+	a.want("services", "register", "-name", "tv", "-address", "127.0.0.1", "-port", "1", "-hosts", "printer.lan")
+	a.soonSays("explain printer.lan", 0, "from the source static")
+	a.run("explain", "printer.lan").mustSay(t, 0, "Leads to: tv (tv on n1)") // as in 0.6.0
 	a.run("explain", "db.service.consul").mustSay(t, 0, "from the source static", "10.0.0.6")
 	testutil.Equal(t, printed[struct{ DNS berth.Resolution }](a, "explain", "a.dev.test").DNS.Decision.Source, berth.FromDnsmasqRule)
-	a.asOlderAgent().run("explain", "printer.lan").mustSay(t, 1, "Cannot trace")
+	a.asOlderAgent().run("explain", "a.dev.test").mustSay(t, 1, "Cannot trace")
 }

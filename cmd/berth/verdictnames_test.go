@@ -168,7 +168,7 @@ func TestVerdict_EveryConsumerAgreesAboutNamesInProxyLabels(t *testing.T) {
 		}
 	}
 	for _, n := range names {
-		r, err := a.client().Agent().ExplainName(t.Context(), n.host)
+		r, err := a.client().Agent().ExplainName(t.Context(), n.host, "")
 		testutil.NoError(t, err)
 		report, err := a.client().Agent().Reach(t.Context(), n.service)
 		testutil.NoError(t, err)
@@ -196,4 +196,21 @@ func TestVerdict_EveryConsumerAgreesAboutNamesInProxyLabels(t *testing.T) {
 			t.Errorf("%s yields in a domain without proof", x.Service)
 		}
 	}
+}
+
+// The public record often names the host that runs the container. The name then does lead to the instance, as in 0.6.0.
+func TestVerdict_APublicRecordWithTheInstancesAddress(t *testing.T) {
+	t.Parallel()
+	n := labelled{labelKind: labelKinds[2], service: "api.my.test", host: "api.my.test", address: publicAddress}
+	upstream := dnstest.NewUpstream(t, n.host+". 60 A "+publicAddress)
+	a := startLive(t, "-recursor", upstream.Addr, "-config", `dns_config: {stop_rebind: "off"}`)
+	a.restoreCatalog([]berth.CatalogOp{n.registration("h1")})
+	a.want("domain", "add", "-proxy-labels", "my.test")
+	a.soonSays("explain -format=json "+n.host, 0, `"Reason": "same-address"`)
+	for _, cli := range []*liveAgent{a, a.asOlderAgent()} {
+		cli.run("wait", n.host).mustSay(t, 0, "is healthy in DNS")
+		cli.run("drain", n.host).mustSay(t, 1, "Nothing was drained")
+		cli.run("explain", n.host).mustNotSay(t, "Left alone")
+	}
+	a.asOlderAgent().run("explain", "none.my.test").mustSay(t, 1, "not forwarded yet")
 }

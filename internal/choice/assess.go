@@ -60,7 +60,7 @@ func (a Assessment) Beside(site *Standby) Assessment {
 // another address itself, so its instance is LeftAlone or stays Chosen.
 func (a Assessment) Yielding(yields bool) Assessment {
 	if yields && a.Verdict == Chosen && (a.Unproven == "" || a.Pending) {
-		a.Verdict, a.Reason = Yields, cmp.Or(a.Reason, verdicts[Yields].reason)
+		a.Verdict = Yields
 	}
 	return a
 }
@@ -89,7 +89,7 @@ var verdicts = map[Verdict]struct{ name, reason string }{
 	LessHealthy: {name: "less-healthy"},
 	NoWeight:    {"no-weight", "its weight is 0, so only SRV records have it"},
 	Suspected:   {"suspected", TextLost},
-	Yields:      {"yields", "in DNS only where the name has no other address"},
+	Yields:      {name: "yields"},
 	LeftAlone:   {name: "left-alone"},
 	Unproven:    {name: "unproven"},
 	NotOwner:    {"not-owner", "another host or service owns the name; see `berth doctor`"},

@@ -177,8 +177,8 @@ func (a Agent) Resolve(ctx context.Context, node, name, recordType string) (bert
 }
 
 // ExplainName is Resolve at this agent, with the decision. An older agent gives none.
-func (a Agent) ExplainName(ctx context.Context, name string) (berth.Resolution, error) {
-	return get[berth.Resolution](ctx, a.c, "/v1/agent/resolve", Query("name", name, "why", "true"))
+func (a Agent) ExplainName(ctx context.Context, name, recordType string) (berth.Resolution, error) {
+	return get[berth.Resolution](ctx, a.c, "/v1/agent/resolve", Query("name", name, "type", recordType, "why", "true"))
 }
 
 // Lookups returns which clients have asked this agent's DNS for a service, or for any if service is empty.

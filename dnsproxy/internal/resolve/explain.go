@@ -23,20 +23,26 @@ var details = map[berth.DNSReason]string{
 	berth.DNSFailedOver:   "this datacenter has no healthy instance, so the name has failed over",
 	berth.DNSReserved:     "a container has had the name or a wildcard above it within five minutes, so it is not forwarded yet",
 	berth.DNSProposed:     "no proxy has served the name, but nothing else has an address for it",
+	berth.DNSNoUpstream:   "no upstream has responded without an error",
+	berth.DNSBlocked:      "berth has removed the upstream's address: see dns_config.stop_rebind, or dnsmasq's filters",
+	berth.DNSOtherTypes:   "a static record or dnsmasq has only other types of the name, or names below it",
+	berth.DNSSameAddress:  "the name is not taken, but the address that it has elsewhere is that of an instance",
 	berth.DNSHidden:       "another record or service has the name",
 	berth.DNSUnproven:     "the name is not taken until the proxy of a healthy host has served it",
 }
 
 // Explain says why a query has got a reply. p is its plan after Await.
-func (z *Resolver) Explain(set *Settings, q *wire.Query, p Plan, reply []byte) *berth.Decision {
+func (z *Resolver) Explain(set *Settings, q *wire.Query, p Plan, reply *dns.Msg) *berth.Decision {
 	f := p.Forwarding()
-	isOwn := wire.Get16(reply, 2)&wire.FlagAA != 0
-	if f != nil && isOwn && f.Fallback != nil && f.Fallback.Count() > 0 { // the upstreams have no such reverse name
+	if f != nil && reply.Authoritative && f.Fallback != nil && f.Fallback.Count() > 0 { // the upstreams have no such reverse name
 		p, f = Plan{f.Fallback, why{source: berth.FromReverse}}, nil
 	}
 	d := &berth.Decision{Source: p.source, Match: p.match, Service: p.service, Datacenter: p.datacenter, Reason: p.reason(set)}
 	if i := slices.IndexFunc(sources, func(s source) bool { return s.name == p.source }); i >= 0 {
 		d.Summary = sources[i].summary
+	}
+	if f != nil {
+		d.Reason = f.reason(reply)
 	}
 	if f = cmp.Or(f, p.forwarded); f != nil {
 		d.Upstreams = set.upstreams(f.Rule)
@@ -47,7 +53,7 @@ func (z *Resolver) Explain(set *Settings, q *wire.Query, p Plan, reply []byte) *
 	}
 	if name := z.passedOver(q, p); name != "" {
 		if d.LeftAlone = strings.TrimSuffix(name, "."); d.Reason != berth.DNSReserved {
-			d.Reason, d.Detail = z.whyPassedOver(name, p)
+			d.Reason, d.Detail = z.whyPassedOver(name, p, reply)
 		}
 	}
 	d.Detail = cmp.Or(d.Detail, details[d.Reason])
@@ -72,6 +78,30 @@ func (p Plan) reason(set *Settings) berth.DNSReason {
 		return berth.DNSFailedOver
 	}
 	return ""
+}
+
+func (f *Forwarding) reason(reply *dns.Msg) berth.DNSReason {
+	isBlocked := func(o dns.EDNS0) bool {
+		ede, ok := o.(*dns.EDNS0_EDE)
+		return ok && ede.InfoCode == dns.ExtendedErrorCodeBlocked
+	}
+	switch opt := reply.IsEdns0(); {
+	case len(reply.Answer) > 0:
+	case reply.Rcode == dns.RcodeServerFailure:
+		return berth.DNSNoUpstream
+	case opt != nil && slices.ContainsFunc(opt.Option, isBlocked):
+		return berth.DNSBlocked
+	case f.Exists:
+		return berth.DNSOtherTypes
+	}
+	return ""
+}
+
+// leadsTo reports whether a reply has the address of an instance.
+func leadsTo(reply *dns.Msg, e *berth.HealthEntry) bool {
+	return slices.ContainsFunc(reply.Answer, func(rr dns.RR) bool {
+		return dns.NumField(rr) == 1 && dns.Field(rr, 1) == cmp.Or(e.Service.Address, e.Node.Address)
+	})
 }
 
 // passedOver returns the nearest complete name or wildcard of a container that matches q better than what has decided.
@@ -104,9 +134,12 @@ func (z *Resolver) everywhere(service string) []*berth.HealthEntry {
 	return entries
 }
 
-func (z *Resolver) whyPassedOver(name string, p Plan) (_ berth.DNSReason, detail string) {
+func (z *Resolver) whyPassedOver(name string, p Plan, reply *dns.Msg) (_ berth.DNSReason, detail string) {
 	bare := strings.TrimSuffix(name, ".")
 	entries := z.everywhere(bare)
+	if slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool { return !proxied.LeftAlone(e.Service.Meta) && leadsTo(reply, e) }) {
+		return berth.DNSSameAddress, ""
+	}
 	hasProof := z.hosts.needsProof(name) && slices.ContainsFunc(entries, isProxied)
 	comesFirst := p.source == berth.FromStatic || p.source == berth.FromDnsmasqRecord || (p.isHostName() && p.match == bare)
 	if hidden := z.Hidden(name); hidden != "" || comesFirst || !hasProof {

@@ -24,7 +24,7 @@ type source struct {
 var sources = []source{
 	{berth.FromSearchDomain, fromSearchDomain, "a name of the catalog with a search domain behind it"},
 	{berth.FromStatic, fromStatic, "a static record or a hosts file"},
-	{berth.FromDnsmasqRecord, fromDnsmasqRecords, "a record in dnsmasq's files"},
+	{berth.FromDnsmasqRecord, fromDnsmasqRecords, "a record in dnsmasq's configuration or in its hosts files"},
 	{berth.FromLoop, fromLoop, "a query that an upstream has sent back"},
 	{berth.FromReverse, fromCatalogAddresses, "the reverse name of an address in the catalog"},
 	{berth.FromCatalog, fromCatalog, "a name in the catalog's domain"},

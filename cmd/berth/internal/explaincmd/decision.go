@@ -2,6 +2,7 @@ package explaincmd
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"berth"
@@ -24,25 +25,27 @@ func recordsOf(r berth.Resolution) []string {
 	return plain.Each(r.Answers, func(a berth.DNSRecord) string { return a.Data })
 }
 
+// shownRecords returns the records at the end of the CNAMEs.
 func shownRecords(r berth.Resolution) string {
-	if len(r.Answers) == 0 && r.Status != "" {
-		return "no address (" + r.Status + ")"
-	}
-	return plain.Some(recordsOf(r), few, plain.Line)
+	r.Answers = slices.DeleteFunc(slices.Clone(r.Answers), func(a berth.DNSRecord) bool { return a.Type != r.Type })
+	return cmp.Or(plain.Some(recordsOf(r), few, plain.Line), "nothing ("+r.Status+")")
 }
 
 // explainDecision prints where a name without a service leads, and which source has decided that. It prints nothing for the
 // mistyped name of a service or container.
 func (m *nameMatch) explainDecision(arg string) {
-	e, r := m.e, m.askDNS(asciiHost(dnsName(arg)))
+	name := asciiHost(dnsName(arg))
+	e, r := m.e, m.askDNS(name)
 	d, result := r.Decision, newExplanation(nil, nil)
-	if d == nil || (len(r.Answers) == 0 && !strings.Contains(m.name, ".")) {
+	isLabel := !strings.Contains(strings.Trim(name, "."), ".")
+	isService := d != nil && d.Source == berth.FromCatalog && !strings.Contains(m.name, ".")
+	if d == nil || (len(r.Answers) == 0 && (isLabel || isService)) {
 		e.Result(result)
 		return
 	}
 	result.DNS = &r
 	e.Result(result)
-	field(e, "Name", dnsName(r.Name))
+	field(e, "Name", name)
 	if len(r.Answers) > 0 && r.Answers[0].Type == "CNAME" {
 		field(e, "Alias", "it is a CNAME of "+dnsName(r.Answers[0].Data))
 	}
@@ -56,8 +59,9 @@ func (m *nameMatch) explainDecision(arg string) {
 	field(e, "Why", d.Detail)
 }
 
-// noteDecision returns what DNS does with a host name or a service's full name, and says so if another source has that.
-func (m *nameMatch) noteDecision(arg string) *berth.Resolution {
+// noteDecision returns what DNS does with a host name or a service's full name. It says so if another source has that
+// name, unless explainLeftAlone has.
+func (m *nameMatch) noteDecision(arg string, services []explainedService) *berth.Resolution {
 	name := asciiHost(dnsName(arg))
 	if _, traced := m.resolved[name]; !traced && !m.serviceOnly {
 		return nil
@@ -66,7 +70,10 @@ func (m *nameMatch) noteDecision(arg string) *berth.Resolution {
 	if r.Decision == nil {
 		return nil
 	}
-	if d := r.Decision; d.Source != berth.FromCatalog && d.Source != berth.FromHostName {
+	d := r.Decision
+	otherSource := d.Source != berth.FromCatalog && d.Source != berth.FromHostName
+	said := slices.ContainsFunc(services, func(x explainedService) bool { return x.Report != nil && x.LeftAlone })
+	if otherSource && !said && (d.LeftAlone == "" || d.Reason == berth.DNSHidden) {
 		m.e.Errorf("Note: DNS takes %s from the source %s (%s), and returns %s.", plain.Line(name), d.Source, d.Summary, shownRecords(r))
 	}
 	return &r
@@ -92,7 +99,7 @@ func (m *nameMatch) explainLeftAlone(service string, r *serviceurl.Report) (_ ex
 	}
 	r.LeftAlone = true
 	field(e, "Service", service)
-	field(e, "Resolves to", shownRecords(dns))
+	field(e, "Resolves to", strings.Join(recordsOf(dns), ", "))
 	field(e, state, why)
 	fields(e, "Why", plain.Each(r.Instances, func(in serviceurl.Instance) string {
 		return in.Name + ": " + cmp.Or(in.Unhealthy, ifHealthy, "the name has an address elsewhere")

@@ -21,7 +21,8 @@ var explainSpecs = []cli.Spec{{
 		"URL that works or why none can, and the instances. -verbose adds the container's details, and what\n" +
 		"DNS gives to this host and its containers. It tries a TCP connection to each instance, and\n" +
 		"sends no data. NAME.service.consul means the service alone. It also takes the DNS names of\n" +
-		"containers and Compose projects. It traces any other host name, or that of a URL, to its instances.",
+		"containers and Compose projects. It traces any other host name, or that of a URL, to its instances,\n" +
+		"or shows which record, rule or upstream it has its address from. The exit status is then 1.",
 	New: func() cli.Action { return new(explainCommand) },
 }}
 

@@ -149,7 +149,7 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	}
 	t := m.newHostTrace(host, name, oldest.service, entries)
 	m.trace, m.complete = t, true
-	if r := m.askDNS(host); len(r.Answers) > 0 && inventory.WhyLeftAlone(m.e, r, name, entries) != "" {
+	if r := m.askDNS(host); serviceurl.IsProxied(entries) && len(r.Answers) > 0 && inventory.WhyLeftAlone(m.e, r, name, entries) != "" {
 		t.leadsTo = recordsOf(r)
 	}
 	switch {

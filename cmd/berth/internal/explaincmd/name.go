@@ -136,7 +136,7 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		services = append(services, m.explainService(service))
 	}
 	result := newExplanation(m.containers, services)
-	result.Host, result.Crashes, result.DNS = m.trace, crashes, m.noteDecision(arg)
+	result.Host, result.Crashes, result.DNS = m.trace, crashes, m.noteDecision(arg, services)
 	e.Result(result)
 	if more := len(m.explained) - maxExplained; more > 0 {
 		e.Errorf("Warning: %d more services are not shown; name one of them", more)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"berth"
+	"berth/cmd/berth/internal/inventory"
 	"berth/internal/client"
 	"berth/internal/domains"
 	"berth/internal/text/plain"
@@ -20,17 +21,16 @@ func (m *nameMatch) whyUntraced(arg string) string {
 		host, arg = ascii, ascii
 	}
 	if _, err := netip.ParseAddr(host); err == nil {
-		return "It is an address, and this command takes names: " + seeResolve(arg)
+		return "It is an address, and this command traces only names: " + seeResolve(arg)
 	}
 	if strings.HasPrefix(host, "_") || m.inCatalogDomain(host) {
-		return "This command tries no instances for other forms of DNS names, such as those of tags, nodes and prepared " +
-			"queries: " + seeResolve(arg)
+		return "For the names of tags, nodes and prepared queries, this command connects to no instance: " + seeResolve(arg)
 	}
 	if d := m.askDNS(host).Decision; d != nil && (d.Source == berth.FromStatic || d.Source == berth.FromDnsmasqRecord) {
-		return "Its record comes before the name of any container."
+		return "No container can get this name while that record exists."
 	}
 	list, listErr := m.e.Agent.Domains().List(m.e.Ctx)
-	return "berth has no instance with this name.\n" +
+	return "berth has no instance with this name.\n" + inventory.Hint(m.e, m.askDNS(host), host, list) +
 		"If it is the gateway's, start the gateway; if that runs, `berth doctor` says what it lacks.\n" +
 		hostRemedy(host, list, listErr) + "\nFor a device such as a NAS, see `berth help services register`.\n" + seeResolve(arg)
 }

@@ -9,8 +9,10 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/choice"
 	"berth/internal/client"
+	"berth/internal/domains"
 	"berth/internal/proxied"
 	"berth/internal/serviceurl"
+	"berth/internal/text/plain"
 )
 
 // Resolve returns the response of the agent's DNS for a name, or for a name below a wildcard.
@@ -20,7 +22,14 @@ import (
 func Resolve(e *cli.Env, name string) (berth.Resolution, error) {
 	quiet := e.Agent.Stale()
 	quiet.Warn, quiet.Refused = nil, nil
-	return quiet.Agent().ExplainName(e.Ctx, proxied.Sample(name))
+	recordType := "" // an address
+	switch {
+	case strings.HasSuffix(name, ".in-addr.arpa"), strings.HasSuffix(name, ".ip6.arpa"):
+		recordType = "PTR"
+	case strings.HasPrefix(name, "_") && strings.Contains(name, "._"):
+		recordType = "SRV"
+	}
+	return quiet.Agent().ExplainName(e.Ctx, proxied.Sample(name), recordType)
 }
 
 // WhyLeftAlone says why a host name keeps an address that it has elsewhere, or returns "". r is from Resolve, and entries
@@ -89,4 +98,19 @@ func FailedOver(e *cli.Env, r berth.Resolution) map[string]string {
 		}
 	}
 	return sites
+}
+
+// Hint returns a line on why a name below an added domain, which no instance has, resolves as in r. It is "" with a Decision.
+func Hint(e *cli.Env, r berth.Resolution, host string, list []domains.Domain) string {
+	if r.Decision != nil || r.Status == "" || !slices.ContainsFunc(list, func(d domains.Domain) bool { return d.Has(host) }) {
+		return ""
+	}
+	if len(r.Answers) == 0 {
+		return "If a container had it in the last five minutes, it is not forwarded yet.\n"
+	}
+	if alias, _ := e.Agent.Agent().Resolve(e.Ctx, "", host, "CNAME"); len(alias.Answers) > 0 {
+		target := strings.TrimSuffix(alias.Answers[0].Data, ".")
+		return plain.Line("It is a CNAME of "+target+", and leads to "+r.Answers[len(r.Answers)-1].Data) + ".\n"
+	}
+	return ""
 }

@@ -191,7 +191,7 @@ func whyNotChosen(x *inventory.Instance, now time.Time) string {
 	switch {
 	case x.Status == berth.StatusWarning && x.Verdict == choice.NotHealthy.Name():
 		return "not in DNS: " + x.Reason
-	case len(x.Checks) > 0 && x.State != choice.Up && x.Verdict == choice.Chosen.Name():
+	case len(x.Checks) > 0 && x.State != choice.Up && (x.Verdict == choice.Chosen.Name() || x.Verdict == choice.Yields.Name()):
 		return whyFailing(&x.Checks[0], now) + " (in DNS as a last resort)"
 	case len(x.Checks) > 0:
 		return whyFailing(&x.Checks[0], now)
