@@ -42,7 +42,8 @@ type keptPool struct {
 
 // answer is nil if build.service has to answer.
 func (ps *pools) answer(b *build, n *catalogName, entries []*berth.HealthEntry) *response.Response {
-	if len(entries) < PoolFrom || b.qtype == dns.TypeSRV && b.set.Zone.NodeMetaTXT {
+	needsNodeMeta := b.qtype == dns.TypeSRV && b.set.Zone.NodeMetaTXT
+	if len(entries) < PoolFrom || needsNodeMeta {
 		return nil
 	}
 	key, now := poolKey{b.set, b.zone, *n, b.dc, b.qtype, b.asker}, time.Now()

@@ -44,7 +44,8 @@ func (z *Resolver) catalog(b *build, labels []string) Plan {
 	case kindNS:
 		return respond(b.address(b.set.nodeTTL, b.set.self))
 	}
-	if n.dc != "" && n.dc != b.set.dc || n.kind == kindQuery {
+	otherDatacenter := n.dc != "" && n.dc != b.set.dc
+	if otherDatacenter || n.kind == kindQuery {
 		if n.kind == kindContainer || n.kind == kindProject { // known in their own datacenter only
 			return respond(b.nxdomain())
 		}

@@ -129,7 +129,7 @@ func (c *drainCommand) meanings(all []*berth.HealthEntry, is func(x *berth.Healt
 			}
 		}
 		// A container's proxied names follow the health of its service, so they make no difference.
-		ports := slices.DeleteFunc(slices.Clone(m.instances), func(x *berth.HealthEntry) bool { return serviceurl.IsHostName(x) })
+		ports := slices.DeleteFunc(slices.Clone(m.instances), serviceurl.IsHostName)
 		same := func(o meaning) bool {
 			return slices.Equal(o.instances, m.instances) || slices.Equal(o.instances, ports)
 		}
