@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"berth"
@@ -107,4 +108,26 @@ func TestResolve_TheDecisionFollowsACLs(t *testing.T) {
 	body := g.want("n0", reader, "GET", path+"&why", "", 200, `"Source":"catalog"`).body
 	testutil.Equal(t, strings.Contains(body, "vault") || strings.Contains(body, "dc2"), false)
 	g.want("n0", reader, "GET", "/v1/agent/resolve?name=printer.lan&why", "", 403, "service:read")
+}
+
+// A report waits for DNS only briefly. What DNS says of a lookup that was cut short does not count.
+func TestReach_ASlowUpstreamLeavesNoNameAlone(t *testing.T) {
+	var slow atomic.Bool
+	g := newGuarded(t, berth.ACLDeny, func(c *httpapi.Config) {
+		c.Situation = func(context.Context, string) choice.Situation {
+			meta := map[string]string{proxied.MetaScheme: "https", berth.MetaNames: "wiki.lan."}
+			return choice.Situation{Entries: []*berth.HealthEntry{
+				{Node: &berth.Node{Name: "a", Address: "10.0.0.1"}, Service: &berth.ServiceInstance{Name: "wiki.lan", Port: 443, Meta: meta}},
+			}}
+		}
+		c.ExplainName = func(ctx context.Context, _, _ string) (berth.Resolution, error) {
+			if slow.Load() {
+				<-ctx.Done()
+			}
+			return berth.Resolution{Status: "SERVFAIL", Decision: &berth.Decision{LeftAlone: "wiki.lan"}}, nil
+		}
+	})
+	g.want("n0", managementSecret, "GET", "/v1/agent/reach/wiki.lan", "", 200, `"LeftAlone":true`)
+	slow.Store(true)
+	g.want("n0", managementSecret, "GET", "/v1/agent/reach/wiki.lan", "", 200, `"URL":"https://wiki.lan"`)
 }
