@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -127,8 +128,12 @@ func startLabelled(t *testing.T) (a *liveAgent, names []labelled) {
 }
 
 // asOlderAgent returns the agent behind a proxy that drops the request for a decision, as 0.6.0 ignores it.
-func (a *liveAgent) asOlderAgent() *liveAgent {
+// The watchers get the path of each request.
+func (a *liveAgent) asOlderAgent(watchers ...func(path string)) *liveAgent {
 	server := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		for _, watch := range watchers {
+			watch(r.In.URL.Path)
+		}
 		query := r.Out.URL.Query()
 		query.Del("why")
 		r.Out.URL.Scheme, r.Out.URL.Host, r.Out.URL.RawQuery = "http", a.addr, query.Encode()
@@ -213,4 +218,18 @@ func TestVerdict_APublicRecordWithTheInstancesAddress(t *testing.T) {
 		cli.run("explain", n.host).mustNotSay(t, "Left alone")
 	}
 	a.asOlderAgent().run("explain", "none.my.test").mustSay(t, 1, "not forwarded yet")
+}
+
+// The agent asks the other datacenters for each such request.
+func TestDomain_ListAsksAnOlderAgentForTheFailoversOnce(t *testing.T) {
+	t.Parallel()
+	a, _ := startLabelled(t)
+	var requests atomic.Int32
+	older := a.asOlderAgent(func(path string) {
+		if strings.HasPrefix(path, "/v1/failover") {
+			requests.Add(1)
+		}
+	})
+	onTerminal(t, "domain list", older.environ()...)
+	testutil.Equal(t, requests.Load(), int32(1))
 }

@@ -85,7 +85,7 @@ func (m *nameMatch) explainLeftAlone(service string, r *serviceurl.Report) (_ ex
 		return explainedService{}, false
 	}
 	e, dns := m.e, m.askDNS(r.Name)
-	ifHealthy := inventory.WhyLeftAlone(e, dns, service, m.services[service])
+	ifHealthy := inventory.WhyLeftAlone(e, dns, service, m.services[service], m.failovers)
 	state, why := "Left alone", "The name keeps the address that it has elsewhere. If it works, there is nothing to do."
 	if r.LeftAlone {
 		why = r.Clients[len(r.Clients)-1].Why

@@ -99,7 +99,7 @@ func (m *nameMatch) traceHost(host string) {
 
 // traceFailover adds the service whose instances have a name of SERVICE_HOSTS in the datacenter that it has failed over to.
 func (m *nameMatch) traceFailover(host string, names []string) {
-	sites := inventory.FailedOver(m.e, m.askDNS(host))
+	sites := inventory.FailedOver(m.askDNS(host), m.failovers)
 	for _, service := range slices.Sorted(maps.Keys(sites)) {
 		entries, err := m.e.Agent.Stale().In(sites[service]).Health().Service(m.e.Ctx, service, client.CatalogQuery{})
 		m.note(err)
@@ -149,7 +149,8 @@ func (m *nameMatch) follow(host, name string, claims []claim) {
 	}
 	t := m.newHostTrace(host, name, oldest.service, entries)
 	m.trace, m.complete = t, true
-	if r := m.askDNS(host); serviceurl.IsProxied(entries) && len(r.Answers) > 0 && inventory.WhyLeftAlone(m.e, r, name, entries) != "" {
+	r := m.askDNS(host)
+	if serviceurl.IsProxied(entries) && len(r.Answers) > 0 && inventory.WhyLeftAlone(m.e, r, name, entries, m.failovers) != "" {
 		t.leadsTo = recordsOf(r)
 	}
 	switch {

@@ -36,16 +36,18 @@ type catalogLook struct {
 	assessed    map[*berth.HealthEntry]choice.Assessment
 	services    map[string][]*berth.HealthEntry
 	answers     map[string]berth.Resolution // by service
-	reports     []berth.ContainerReport     // of this host, once localContainers has read them
-	judged      []string                    // the instances whose faults a local container reports
-	leftAlone   []string                    // the names that keep the address that they have elsewhere
-	notes       []string                    // on healthy instances whose name is not proven
+	failovers   inventory.FailoverList
+	reports     []berth.ContainerReport // of this host, once localContainers has read them
+	judged      []string                // the instances whose faults a local container reports
+	leftAlone   []string                // the names that keep the address that they have elsewhere
+	notes       []string                // on healthy instances whose name is not proven
 }
 
 func newCatalogLook(e *cli.Env, s *subject) *catalogLook {
 	return &catalogLook{
 		subject: s, e: e, services: map[string][]*berth.HealthEntry{}, answers: map[string]berth.Resolution{},
 		assessed: map[*berth.HealthEntry]choice.Assessment{}, peers: map[*berth.HealthEntry][]*berth.HealthEntry{},
+		failovers: inventory.Failovers(e),
 	}
 }
 
@@ -282,7 +284,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		return []string{fmt.Sprintf("its checks pass, but DNS has no record for %s (%s); `berth explain %s` says why",
 			r.Name, r.Status, plain.Operand(service))}, nil
 	}
-	switch why := inventory.WhyLeftAlone(l.e, r, service, l.services[service]); {
+	switch why := inventory.WhyLeftAlone(l.e, r, service, l.services[service], l.failovers); {
 	case why != "" && a.Unproven != "":
 		l.leftAlone = append(l.leftAlone, service)
 		l.notes = append(l.notes, service+" is left alone, and resolves as it did without its label: "+a.Unproven)

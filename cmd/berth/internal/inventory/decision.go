@@ -34,7 +34,7 @@ func Resolve(e *cli.Env, name string) (berth.Resolution, error) {
 
 // WhyLeftAlone says why a host name keeps an address that it has elsewhere, or returns "". r is from Resolve, and entries
 // are the instances that have or propose the name.
-func WhyLeftAlone(e *cli.Env, r berth.Resolution, name string, entries []*berth.HealthEntry) string {
+func WhyLeftAlone(e *cli.Env, r berth.Resolution, name string, entries []*berth.HealthEntry, failovers FailoverList) string {
 	if r.LeavesAlone(name) {
 		return r.Decision.Detail
 	}
@@ -43,7 +43,7 @@ func WhyLeftAlone(e *cli.Env, r berth.Resolution, name string, entries []*berth.
 	}
 	isForeign := func(a berth.DNSRecord) bool { return a.Type == r.Type && HostAt(entries, a.Data) == "" }
 	if slices.ContainsFunc(r.Answers, isForeign) {
-		if dc := FailedOver(e, r)[name]; dc != "" {
+		if dc := FailedOver(r, failovers)[name]; dc != "" {
 			remote, _ := e.Agent.Stale().In(dc).Health().Service(e.Ctx, name, client.CatalogQuery{})
 			if entries = slices.Concat(entries, remote); len(remote) == 0 { // the address may be theirs
 				return ""
@@ -87,12 +87,12 @@ func Matches(r berth.Resolution, host string) (names []string) {
 }
 
 // FailedOver returns the datacenters to which r may have failed over, by the service.
-func FailedOver(e *cli.Env, r berth.Resolution) map[string]string {
-	sites := map[string]string{}
+func FailedOver(r berth.Resolution, failovers FailoverList) map[string]string {
 	if d := r.Decision; d != nil && d.Service != "" {
 		return map[string]string{d.Service: d.Datacenter}
 	}
-	for _, f := range Failovers(e) {
+	sites := map[string]string{}
+	for _, f := range failovers() {
 		if f.FailedOver() {
 			sites[f.Service] = f.LeadsTo
 		}

@@ -3,6 +3,7 @@ package inventory
 import (
 	"net/http"
 	"slices"
+	"sync"
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
@@ -34,10 +35,16 @@ func Rules(e *cli.Env, entries []*berth.HealthEntry) (choice.Rules, error) {
 	return choice.Rules{OnlyPassing: r.OnlyPassing, LastKnown: r.LastKnown, Failed: choice.NewHosts(r.FailedHosts)}, err
 }
 
-// Failovers returns those of `berth failover`. It takes up to 2 s, because the agent asks the other datacenters.
-func Failovers(e *cli.Env) (all []failover.Status) {
-	quiet := e.Agent.Stale()
-	quiet.Warn = nil
-	all, _ = quiet.Failover().List(e.Ctx) // an older agent has none
-	return all
+// FailoverList returns those of `berth failover`.
+type FailoverList func() []failover.Status
+
+// Failovers returns a list that asks the agent once, at its first use. That takes up to 2 s, because the agent asks the
+// other datacenters.
+func Failovers(e *cli.Env) FailoverList {
+	return sync.OnceValue(func() []failover.Status {
+		quiet := e.Agent.Stale()
+		quiet.Warn = nil
+		all, _ := quiet.Failover().List(e.Ctx) // an older agent has none
+		return all
+	})
 }

@@ -103,12 +103,13 @@ func (n hostNames) awaitProof() bool {
 func (n hostNames) print(e *cli.Env) {
 	names := slices.Sorted(maps.Keys(n))
 	rows, leftAlone := make([][]string, len(names)), make([]string, len(names))
+	failovers := inventory.Failovers(e)
 	var g errgroup.Group
 	g.SetLimit(namesParallel)
 	for i, name := range names {
 		g.Go(func() error {
 			r, err := inventory.Resolve(e, name)
-			leftAlone[i] = inventory.WhyLeftAlone(e, r, name, n[name])
+			leftAlone[i] = inventory.WhyLeftAlone(e, r, name, n[name], failovers)
 			rows[i] = []string{name, leadsTo(r, err, n[name]), nameState(n[name], leftAlone[i] != "")}
 			return nil
 		})

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"berth"
@@ -17,7 +16,6 @@ import (
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/choice"
 	"berth/internal/client"
-	"berth/internal/failover"
 	"berth/internal/text/plain"
 )
 
@@ -114,7 +112,7 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 		e.Stdout = e.Stderr
 	}
 	ask := false
-	failovers := sync.OnceValue(func() []failover.Status { return inventory.Failovers(e) })
+	failovers := inventory.Failovers(e)
 	var seen []string
 	for _, x := range chosen {
 		name := x.Service.Name
@@ -130,7 +128,7 @@ func (c *drainCommand) confirmed(e *cli.Env, chosen []*berth.HealthEntry) bool {
 				text, none = "on "+hosts+", "+there, true
 			}
 		}
-		if (none || text == textNoProvenNow) && isLeftAlone(e, name, all) {
+		if (none || text == textNoProvenNow) && isLeftAlone(e, name, all, failovers) {
 			text, none = textLeftAlone, false
 		}
 		e.Printf("%s: %s", name, text)

@@ -25,7 +25,7 @@ const (
 
 // drainOutlook says what a drain of chosen leaves of a service's instances. none reports that it takes the last ones.
 func drainOutlook(
-	service string, rules choice.Rules, all, chosen []*berth.HealthEntry, failovers func() []failover.Status,
+	service string, rules choice.Rules, all, chosen []*berth.HealthEntry, failovers inventory.FailoverList,
 ) (text string, none bool) {
 	drained := slices.Clone(all) // they stay in the catalog, where their metadata goes on setting the policy
 	for i, x := range all {
@@ -60,7 +60,7 @@ func drainOutlook(
 }
 
 // isLeftAlone reports whether a service is a name in proxy labels that keeps an address that it has elsewhere.
-func isLeftAlone(e *cli.Env, name string, all []*berth.HealthEntry) bool {
+func isLeftAlone(e *cli.Env, name string, all []*berth.HealthEntry, failovers inventory.FailoverList) bool {
 	if !serviceurl.IsProxied(all) {
 		return false
 	}
@@ -68,7 +68,7 @@ func isLeftAlone(e *cli.Env, name string, all []*berth.HealthEntry) bool {
 	if e.Flags.Client.Datacenter == "" { // the agent resolves no other datacenter's host names
 		r, _ = inventory.Resolve(e, name) // without it, the catalog's word stands
 	}
-	return inventory.WhyLeftAlone(e, r, name, all) != ""
+	return inventory.WhyLeftAlone(e, r, name, all, failovers) != ""
 }
 
 // emptyOutlook says where a name will lead without a healthy instance. standby is its failover datacenter, or "".
