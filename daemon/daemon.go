@@ -468,7 +468,7 @@ func (d *daemon) apiConfig() httpapi.Config {
 	if d.docker != nil {
 		c.Explainer, c.Projects = d.explainer(), d.docker.ProjectsWith
 		c.DockerConnected = func() bool { return d.docker.Stats().DockerUp }
-		c.Networks, c.Bridges = d.docker.Networks, d.docker.Bridges
+		c.Networks, c.AwaitContainer, c.Bridges = d.docker.Networks, d.docker.AwaitContainer, d.docker.Bridges
 	}
 	c.AcceptDatacenter, c.DNSDomain, c.Situation = d.store.AcceptDatacenter, d.cfg.DNS.Zone.Domain, d.situation
 	c.LostByAccepting, c.HiddenMachine = d.store.LostByAccepting, d.hiddenMachine

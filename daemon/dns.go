@@ -102,6 +102,7 @@ func (d *daemon) openDNS() (err error) {
 	})
 	dns.View, dns.Remote, dns.Networks = d.view.Readable, d.view.Remote(), d.docker.Networks
 	dns.Bridges, dns.ProjectOf, dns.Links = d.docker.Bridges, d.docker.ProjectOf, sockets.ContainerLinks()
+	dns.Newcomers = d.docker
 	dns.Failovers = store.NewQueries(d.store).Failovers
 	dns.Domains, dns.DomainsKnown = d.view.Domains, store.NewQueries(d.store).Known
 	dns.AllowHosts = d.cfg.Registrator.AllowHosts

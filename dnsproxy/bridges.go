@@ -2,7 +2,6 @@ package dnsproxy
 
 import (
 	"context"
-	"net/netip"
 	"time"
 
 	"berth/internal/backoff"
@@ -36,21 +35,4 @@ func (s *Server) followBridges(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-// sharedLink returns the subnet of the agent's own container that a client is in, or "". Without an engine, that is all
-// that tells a member of an overlay network.
-func (s *Server) sharedLink(client netip.Addr) string {
-	for _, link := range s.ownLinks {
-		if link.Contains(client.Unmap()) {
-			return link.text
-		}
-	}
-	return ""
-}
-
-// ownLink is one of Config.Links. Its text is made once, because a cached response must not allocate.
-type ownLink struct {
-	netip.Prefix
-	text string
 }

@@ -76,6 +76,8 @@ type Config struct {
 
 	// Networks gives the Docker networks of the container with an address, see berth.Asker; nil: there are no containers.
 	Networks func(netip.Addr) string
+	// Newcomers, if set, covers the containers that Networks does not know yet.
+	Newcomers Newcomers
 	// Bridges gives those of this host, and the same pointer until they change; nil: none are known.
 	Bridges func() *berth.Bridges
 	// Links are the subnets of the Docker networks that this agent's own container is in.

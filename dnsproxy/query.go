@@ -8,7 +8,6 @@ import (
 	"berth/dnsproxy/internal/resolve"
 	"berth/dnsproxy/internal/response"
 	"berth/dnsproxy/wire"
-	"berth/internal/host/hostdns"
 
 	"github.com/miekg/dns"
 )
@@ -26,14 +25,7 @@ func (s *Server) handle(q *wire.Query, raw, out []byte, c *counters) (reply []by
 		return nil, nil
 	}
 	set, now := s.resolver.Settings(), time.Now()
-	q.Loopback, q.Networks = q.Src.Addr().IsLoopback() || q.Src.Addr() == hostdns.OwnAddr || q.Src.Addr() == hostdns.LinkAddr, ""
-	q.OnHost = q.Loopback || set.IsOwn(q.Src.Addr())
-	if s.networks != nil && !q.Loopback {
-		q.Networks = s.networks(q.Src.Addr())
-	}
-	if q.Networks == "" && set.Bridges == nil {
-		q.Networks = s.sharedLink(q.Src.Addr())
-	}
+	unsure := s.identify(q, set)
 	q.Limit = maxReply(q)
 	switch {
 	case !s.admits(q.Src.Addr()):
@@ -50,6 +42,9 @@ func (s *Server) handle(q *wire.Query, raw, out []byte, c *counters) (reply []by
 	}
 	q.SetHash()
 	q.OwnProject = s.resolver.MeansOwnProject(set, q)
+	if unsure && s.resolver.DependsOnClient(set, q) {
+		return nil, new(resolve.Plan) // see forNewcomer
+	}
 	reply, from, later := s.local(q, set, out, now, c)
 	if later != nil {
 		return nil, later
@@ -141,6 +136,11 @@ func (s *Server) send(q *wire.Query, a *response.Response, out []byte, now time.
 
 // respondLater answers a query that needs other hosts, and completes its plan. It blocks until there is a reply.
 func (s *Server) respondLater(ctx context.Context, q *wire.Query, p *resolve.Plan, out []byte, c *counters) []byte {
+	if p.Undecided() {
+		if reply := s.forNewcomer(q, p, out, c); p.Undecided() {
+			return reply
+		}
+	}
 	began := time.Now()
 	if p.Forwarding() == nil {
 		if *p = s.resolver.Await(ctx, q, *p); p.Forwarding() != nil {

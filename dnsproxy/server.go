@@ -35,7 +35,8 @@ type Server struct {
 	queryLog  queryLog
 	lookups   lookups.Table
 	networks  func(netip.Addr) string // see Config.Networks
-	ownLinks  []ownLink               // see Config.Links
+	newcomers Newcomers
+	ownLinks  []ownLink // see Config.Links
 
 	listeners listeners
 	tcpTimes  tcpTimes
@@ -62,6 +63,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{log: cfg.Logger, view: cfg.View, limiter: newLimiter(cfg.Access.RRLPerSecond), tcpTimes: defaultTCPTimes, networks: cfg.Networks}
+	s.newcomers = cfg.Newcomers
 	for _, link := range cfg.Links {
 		s.ownLinks = append(s.ownLinks, ownLink{link, link.String()})
 	}

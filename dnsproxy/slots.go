@@ -130,6 +130,9 @@ func (s *Server) admit(q *wire.Query, p *resolve.Plan, now time.Time, c *counter
 
 // withoutSlot makes the reply that q would get if the other hosts failed.
 func (s *Server) withoutSlot(q *wire.Query, p *resolve.Plan, out []byte, c *counters) (reply []byte) {
+	if p.Undecided() {
+		*p = s.resolver.Resolve(s.resolver.Settings(), q)
+	}
 	if *p = p.GiveUp(q); p.Response() != nil {
 		return s.send(q, p.Response(), out, time.Now(), c)
 	}

@@ -53,7 +53,7 @@ func (s *Server) newHandlers() *handlers {
 	rules := model.NewCatalogRules(model.RulesConfig{Logger: cfg.Logger, Store: cfg.Store, NodeParts: cfg.NodeParts,
 		Instances: cfg.Instances})
 	return &handlers{
-		locator: model.NewLocator(model.LocatorConfig{Store: cfg.Store, NodeName: self.NodeName, Networks: cfg.Networks,
+		locator: model.NewLocator(model.LocatorConfig{Store: cfg.Store, NodeName: self.NodeName, Networks: cfg.networksOf,
 			Bridges: cfg.Bridges}),
 		acl: aclapi.New(aclapi.Config{Logger: cfg.Logger, Store: cfg.Store, NodeName: self.NodeName,
 			Datacenter: self.Datacenter, PrimaryDatacenter: self.PrimaryDatacenter, Server: self.Server}),

@@ -54,6 +54,8 @@ type Config struct {
 	Monitor     problemMonitor          // for /v1/health/problems; may be nil
 	Tokens      Tokens                  // nil: this agent has none of its own
 	Networks    func(netip.Addr) string // Docker networks of the container with an address; nil: no Docker on this agent
+	// AwaitContainer, if set, blocks for a limited time, until Networks knows a container that has just started.
+	AwaitContainer func(netip.Addr)
 
 	// If one of these is nil, New looks for the methods in Store or Agent, and otherwise does without.
 	Findings   func() []problems.Finding // what is wrong with this agent, for /v1/status/health
@@ -141,6 +143,17 @@ type Config struct {
 	DockerConnected func() bool
 
 	ClientRemover clientRemover // nil: hosts can be removed only one at a time
+}
+
+// networksOf is Networks, also for a container that has just started.
+func (c *Config) networksOf(client netip.Addr) string {
+	if c.Networks == nil {
+		return ""
+	}
+	if c.AwaitContainer != nil {
+		c.AwaitContainer(client)
+	}
+	return c.Networks(client)
 }
 
 // UnixSocket says who owns a unix socket and who may use it. Empty members leave what the

@@ -54,7 +54,7 @@ func (c *request) clientAsSeenElsewhere() netip.Addr {
 	switch {
 	case !client.IsValid(), client.IsLoopback(),
 		listener != nil && listener.AddrPort().Addr().Unmap().WithZone("") == client,
-		c.s.cfg.Networks != nil && c.s.cfg.Networks(client) != "":
+		c.s.cfg.networksOf(client) != "":
 		return host.Unmap()
 	}
 	return client

@@ -46,6 +46,7 @@ func (s *state) act(rec *record, m *change, now time.Time) {
 				continue
 			}
 			p.death = &death{seen: now, code: -1}
+			s.addresses.move(rec.last, nil) // the next container may get them before the inspect
 			if code, ok := ev.ExitCode(p.c); ok {
 				p.death.code = code
 			}
@@ -166,7 +167,11 @@ func (s *state) forget(rec *record) {
 func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	c := res.c
 	rec.failures, rec.lastErr, rec.retryAt = 0, nil, time.Time{}
-	s.addresses.move(rec.last, c)
+	p, isRunning := rec.phase.(*running)
+	outdated := c.State.Up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit
+	if !outdated {
+		s.addresses.move(rec.last, c)
+	}
 	s.noteMember(c.ID, c)
 	c.LeftOut = s.loaded && !s.synced && rec.last == nil && len(rec.defs) == 0
 	c.KeepSiblings(rec.last)
@@ -179,10 +184,8 @@ func (s *state) updatePhase(rec *record, res *result, now time.Time) {
 	s.settings.readWaking(rec)
 	s.crashes.JudgeEnd(s.subject(rec, c), c, false, now)
 	s.judgeStart(rec, c, now)
-	p, isRunning := rec.phase.(*running)
 	switch {
-	case c.State.Up() && isRunning && p.death != nil && c.Started == p.c.Started && p.death.stale < staleLimit:
-		// The event is later than the start of this run, so this answer is out of date.
+	case outdated: // the event is later than the start of this run
 		p.death.stale++
 		p.death.final = time.Time{}
 		rec.retryAt = now.Add(retryPause(p.death.stale))

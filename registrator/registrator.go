@@ -20,6 +20,7 @@ import (
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/registrator/internal/engine"
+	"berth/registrator/internal/newcomers"
 	"berth/registrator/internal/proxyprobe"
 	"berth/registrator/labels"
 )
@@ -32,6 +33,8 @@ type Registrator struct {
 	refresh trigger     // read all settings again
 	prober  proxyprobe.Prober
 	trials  sync.WaitGroup // goroutines of runTrial
+
+	newcomers newcomers.Tracker
 
 	checked <-chan struct{} // from Checker.WatchEntries while an ID is contested; belongs to the loop
 
@@ -92,8 +95,10 @@ func New(cfg Config) (*Registrator, error) {
 	sh.loadTopology()
 	templates := cfg.Tags != "" || cfg.AllowTagTemplates
 	connector := engine.Connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: templates}
-	return &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: connector},
-		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh)}, nil
+	r := &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: connector},
+		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh)}
+	r.newcomers.Bridges, r.newcomers.Search = r.Bridges, r.search
+	return r, nil
 }
 
 // Restore hands the instances in docker.json to the Sink, if there is such a file. Run begins with it, and reports its
@@ -125,6 +130,9 @@ func (r *Registrator) Run(ctx context.Context) error {
 	g.Go(func() error { return r.saveLoop(gctx) })
 	g.Go(func() error { return r.probeLoop(gctx) })
 	g.Go(func() error { return r.lostLoop(gctx) })
+	if r.cfg.Dial == nil { // else the engine's bridges are not among this machine's interfaces
+		g.Go(func() error { return r.newcomers.Follow(gctx) })
+	}
 	g.Go(func() error { return r.loop(gctx) })
 	err = g.Wait()
 	r.trials.Wait()

@@ -102,6 +102,9 @@ func (p Plan) matching(name string) Plan {
 	return p
 }
 
+// Undecided reports whether this is the zero Plan, for which no source has been asked.
+func (p Plan) Undecided() bool { return p.outcome == nil }
+
 // Response returns the response if it is ready, or else nil.
 func (p Plan) Response() *response.Response {
 	a, _ := p.outcome.(*response.Response)

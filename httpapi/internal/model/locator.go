@@ -11,7 +11,7 @@ import (
 type LocatorConfig struct {
 	Store    LocatorStore
 	NodeName string
-	Networks func(netip.Addr) string // Docker networks of the container with an address; nil: no Docker
+	Networks func(netip.Addr) string // Docker networks of the container with an address; it may block briefly
 	Bridges  func() *berth.Bridges   // nil: no Docker
 }
 

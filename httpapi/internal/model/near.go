@@ -21,12 +21,8 @@ func (l *Locator) ResolveNear(c *web.Call, _ *berth.Route) error {
 		name = "" // the other datacenter does not know this datacenter's nodes
 	case name == "_agent":
 		name = l.cfg.NodeName
-		networks := "" // of an agent without a Docker engine
-		if l.cfg.Networks != nil {
-			networks = l.cfg.Networks(web.Source(c.Request))
-		}
-		c.Request.Header.Set(headerNetworks, networks)
 		source := web.Source(c.Request) // not valid for a unix socket
+		c.Request.Header.Set(headerNetworks, l.cfg.Networks(source))
 		c.Request.Header.Set(headerOnHost, strconv.FormatBool(!source.IsValid() || source.IsLoopback()))
 		if l.cfg.Bridges != nil {
 			bridges, _ := json.Marshal(l.cfg.Bridges()) // addresses and strings cannot fail

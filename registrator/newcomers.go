@@ -1,0 +1,65 @@
+package registrator
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"berth/registrator/internal/engine"
+	"berth/registrator/internal/newcomers"
+)
+
+// searchTimeout is half of the time that Docker's resolver gives an upstream.
+const searchTimeout = 2 * time.Second
+
+// GuessNetwork is for an address of which Networks knows nothing. It returns the ID of the bridge network that the
+// address is in, or "". unsure reports that AwaitContainer may find out more. It never waits.
+func (r *Registrator) GuessNetwork(ip netip.Addr) (network string, unsure bool) {
+	if r == nil {
+		return "", false
+	}
+	return r.newcomers.Guess(ip.Unmap())
+}
+
+// AwaitContainer waits for the inspect of a container that has just started with this address, for 2 s at most. It
+// returns at once if Networks knows the address, or if no container can have it.
+func (r *Registrator) AwaitContainer(ip netip.Addr) {
+	if r != nil && r.Networks(ip) == "" {
+		r.newcomers.Await(ip.Unmap())
+	}
+}
+
+// search asks the engine which container has an address, and has the loop inspect it.
+func (r *Registrator) search(ip netip.Addr) newcomers.Result {
+	ctx, cancel := context.WithTimeout(context.Background(), searchTimeout)
+	defer cancel()
+	for asked := false; ; {
+		news := r.worked.Wait()
+		var eng *engine.Client
+		var lost error
+		r.locked(func() { eng, lost = r.state.eng, r.state.lostErr })
+		switch {
+		case r.Networks(ip) != "":
+			return newcomers.Found
+		case lost != nil:
+			return newcomers.Unanswered
+		case eng != nil && !asked:
+			asked = true
+			r.networksStale.Store(true)
+			r.news.fire()
+			id, err := eng.ContainerAt(ctx, ip)
+			if err != nil {
+				continue // the event may still come in time
+			}
+			if id == "" {
+				return newcomers.Absent
+			}
+			r.dirty.add(id, change{fast: true, inspect: true, evenUnknown: true}, time.Now())
+		}
+		select {
+		case <-news:
+		case <-ctx.Done():
+			return newcomers.Unanswered
+		}
+	}
+}
