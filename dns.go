@@ -70,6 +70,7 @@ const (
 	DNSNoUpstream   DNSReason = "no-upstream"
 	DNSBlocked      DNSReason = "blocked"
 	DNSOtherTypes   DNSReason = "other-types"
+	DNSOwnAddress   DNSReason = "own-address"
 	DNSNoInstance   DNSReason = "no-healthy-instance"
 	DNSFailedOver   DNSReason = "failed-over"
 	DNSReserved     DNSReason = "reserved"

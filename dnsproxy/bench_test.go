@@ -117,6 +117,12 @@ func hits(t testing.TB) map[string]*handler {
 	h := newHandler(t, sample(), "www.example.com.", dns.TypeA, true)
 	h.cached(t, "www.example.com. 300 CNAME a.example.com.", "a.example.com. 60 A 192.0.2.1", "a.example.com. 60 A 192.0.2.2")
 	out["forwarded in cache"] = h
+	binding := newHandler(t, sample(), "_8080._https.www.example.com.", dns.TypeHTTPS, true)
+	binding.cached(t, "_8080._https.www.example.com. 300 HTTPS 1 .")
+	out["forwarded HTTPS in cache"] = binding
+	out["HTTPS of a static name"] = newHandler(t, sample(), "_8080._https.nas.example.com.", dns.TypeHTTPS, true, func(c *Config) {
+		c.Static.Hosts = map[string][]netip.Addr{"nas.example.com": ip("10.9.0.1")}
+	})
 	return out
 }
 

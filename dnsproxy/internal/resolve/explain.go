@@ -26,6 +26,7 @@ var details = map[berth.DNSReason]string{
 	berth.DNSNoUpstream:   "no upstream has responded without an error",
 	berth.DNSBlocked:      "berth has removed the upstream's address: see dns_config.stop_rebind, or dnsmasq's filters",
 	berth.DNSOtherTypes:   "a static record or dnsmasq has only other types of the name, or names below it",
+	berth.DNSOwnAddress:   "berth gives the name its address, so the upstreams' HTTPS and SVCB records do not apply",
 	berth.DNSSameAddress:  "the name is not taken, but the address that it has elsewhere is that of an instance",
 	berth.DNSHidden:       "another record or service has the name",
 	berth.DNSUnproven:     "the name is not taken until the proxy of a healthy host has served it",
@@ -66,6 +67,8 @@ func (p Plan) reason(set *Settings) berth.DNSReason {
 		return ""
 	case p.lack == lacksUpstream:
 		return berth.DNSNotForwarded
+	case p.lack == lacksBinding:
+		return berth.DNSOwnAddress
 	case a.Rcode == dns.RcodeServerFailure:
 		return berth.DNSUnavailable
 	case p.isHostName() && p.service == "":
@@ -109,7 +112,7 @@ func (z *Resolver) passedOver(q *wire.Query, p Plan) string {
 	if !z.hasCatalog() {
 		return ""
 	}
-	_, labels := cutSRVService(wire.SplitName(q.Name()))
+	_, labels := cutSRVService(wire.SplitName(hostOf(q)))
 	for name := range nameAndWildcards(labels) {
 		bare := strings.TrimSuffix(name, ".")
 		inLabels := slices.ContainsFunc(z.everywhere(bare), isProxied)

@@ -45,7 +45,9 @@ func (p Plan) orElse(catalog *response.Response) Plan {
 // mayJoinCatalog reports whether a service may have got the name since it was forwarded. The
 // catalog then comes before the forwarder's cache.
 func mayJoinCatalog(q *wire.Query) bool {
-	return q.Labels == 1 || bytes.HasSuffix(q.Name(), []byte("\x04arpa\x00"))
+	host := hostOf(q)
+	isSingleLabel := len(host) == int(host[0])+2
+	return isSingleLabel || bytes.HasSuffix(q.Name(), []byte("\x04arpa\x00"))
 }
 
 // specialNames are not forwarded (RFC 6761, 7686, 9462), except for .local where the site uses it.

@@ -14,8 +14,10 @@ import (
 // byType shares out a name below an added domain: containers have its address, and the upstreams its other records.
 func (in *inquiry) byType(q *wire.Query) Plan {
 	switch q.Type {
-	case dns.TypeA, dns.TypeAAAA, dns.TypeHTTPS, dns.TypeSVCB, dns.TypeANY:
+	case dns.TypeA, dns.TypeAAAA, dns.TypeANY:
 		return in.address(q)
+	case dns.TypeHTTPS, dns.TypeSVCB:
+		return in.withoutPublicBinding(q, in.address(q))
 	case dns.TypeSRV:
 		return in.srv(q)
 	}

@@ -143,6 +143,9 @@ func (r *request) amend(p Plan, seen uint64) Plan {
 			}
 		}
 	}
+	if isBinding(r.q) && r.resolver.hosts.addedAt(r.q.Name()) == 0 { // below an added domain, the query has its own inquiry
+		p = (&inquiry{resolver: r.resolver, set: r.set}).withoutPublicBinding(r.q, p)
+	}
 	a := p.Response()
 	if a != nil && a.Version == nil { // a container may get the name
 		a.Version, a.Seen = all, seen
