@@ -17,7 +17,7 @@ type CheckDefinition struct {
 	Notes     string `key:"notes" doc:"free text" json:",omitempty"`
 	ServiceID string `key:"service_id" doc:"service that the check belongs to" json:",omitempty"`
 	Token     string `key:"token" secret:"yes" doc:"ignored: definitions in files need no token" json:",omitempty"`
-	Status    string `key:"status" doc:"initial status; empty is critical" json:",omitempty"`
+	Status    string `key:"status" case:"lower" doc:"initial status; empty is critical" json:",omitempty"`
 	Output    string `json:",omitempty"`
 
 	// Passive: the agent does not run the check; its source sets Status and Output.

@@ -58,14 +58,14 @@ func TestAgent_ChecksFollowTheirService(t *testing.T) {
 	a := newAgent(t, cfg)
 	defer start(t, a)()
 	def := berth.ServiceDefinition{Name: "nas", Port: port, Hosts: []string{"nas.onion"}}
-	for _, target := range []berth.CheckTarget{{HTTP: "/"}, {TCP: berth.OwnPort}, {TCP: fmt.Sprint("nas.onion:", port)}} {
+	for _, target := range []berth.CheckTarget{{HTTP: "/"}, {TCP: berth.OwnPort}, {TCP: "True"}, {TCP: fmt.Sprint("nas.onion:", port)}} {
 		target.Interval = berth.Duration(time.Second)
 		def.Checks = append(def.Checks, &berth.CheckDefinition{CheckTarget: target})
 	}
 	for _, want := range []string{"=passing", "=critical"} {
 		testutil.NoError(t, a.RegisterService(t.Context(), &def, false))
 		testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, func() error {
-			if strings.Count(f.ids(), want) != 3 {
+			if strings.Count(f.ids(), want) != 4 {
 				return fmt.Errorf("got %s, want all %s", f.ids(), want)
 			}
 			return nil

@@ -83,10 +83,11 @@ func (r *rules) check(in *berth.CheckDefinition, source string) (*wantedCheck, e
 	return &wantedCheck{def: def}, nil
 }
 
-// fromSource copies a definition without the fields that the source may not set.
+// fromSource copies a definition without the fields that the source may not set, and with one spelling of a boolean in TCP.
 func fromSource(in *berth.CheckDefinition, source string) *berth.CheckDefinition {
 	def := *in
 	def.Until, def.By, def.Container = 0, "", ""
+	consulservice.NormalizeTCP(&def)
 	if source == berth.SourceAPI {
 		def.Passive, def.Type, def.Output = false, "", ""
 	}

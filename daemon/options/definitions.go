@@ -98,6 +98,7 @@ func (l *loader) checkDefinitions(services map[string]bool) {
 	for i := range l.Definitions.Checks {
 		c := &l.Definitions.Checks[i]
 		c.Name = cmp.Or(c.Name, c.ID)
+		consulservice.NormalizeTCP(c)
 		err := completeCheck(c)
 		if err == nil && c.Name == "" {
 			err = fmt.Errorf("name is missing")
@@ -163,6 +164,7 @@ func completeService(s *berth.ServiceDefinition) error {
 		return fmt.Errorf("weights: passing must be within 1 to 65535, warning within 0 to 65535")
 	}
 	for i, c := range s.Checks {
+		consulservice.NormalizeTCP(c)
 		if c.TTL == 0 && (strings.HasPrefix(c.HTTP, "/") || c.TCP == berth.OwnPort) {
 			c.Interval = cmp.Or(c.Interval, berth.Duration(10*time.Second)) // as in labels
 		}

@@ -86,7 +86,7 @@ func PolicyOf(entries ...*berth.HealthEntry) (p Policy) {
 		meta := e.Service.Meta
 		own := Policy{PreferHost: parsePrefer(meta[berth.MetaDNSPrefer]) != "", Limit: limit(meta[berth.MetaDNSLimit])}
 		if value := meta[berth.MetaDNSHold]; value != "" {
-			hold, _ := strconv.ParseBool(value) // a typing error holds nothing
+			hold, _ := spelling.YesNo(value) // a typing error holds nothing
 			own.NoHold = !hold
 		}
 		p = p.Merge(own)

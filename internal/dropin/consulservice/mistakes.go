@@ -6,9 +6,11 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"berth"
+	"berth/internal/config"
 	"berth/internal/domains"
 	"berth/internal/text/servicename"
 )
@@ -36,6 +38,19 @@ func nameMistake(name string) string {
 		text += ", and give a complete name as one of the hosts"
 	}
 	return text
+}
+
+// NormalizeTCP reads a check's tcp as a boolean option, if it is one. True becomes berth.OwnPort, and false gives way to the
+// check's other kind. Without one, false stays for CheckMistake to report, because an instance without its check would pass.
+func NormalizeTCP(c *berth.CheckDefinition) {
+	on, err := config.ParseBool(c.TCP)
+	if err != nil {
+		return
+	}
+	c.TCP = ""
+	if on || c.Kind() == "" {
+		c.TCP = strconv.FormatBool(on)
+	}
 }
 
 // CheckMistake says why a check can never pass, or returns "".
