@@ -1,9 +1,11 @@
 package berth
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -37,8 +39,13 @@ type CheckDefinition struct {
 	Backend string `json:",omitempty"`
 	// Resolved has the addresses of the host names that the check does not look up. The agent sets it.
 	Resolved map[string]string `json:"-"`
+	// AcceptName is what the check's source calls AcceptStatus, for the output after a 401 or 403. The agent sets it.
+	AcceptName string `json:"-"`
 
 	CheckTarget
+
+	// AcceptStatus is not part of CheckTarget, because the catalog stores that.
+	AcceptStatus StatusList `key:"accept_status" list:"commas" doc:"HTTP statuses that pass besides 2xx, such as 401, 401-403 or 3xx" json:",omitempty"`
 
 	SuccessBeforePassing   int `key:"success_before_passing" doc:"consecutive successes before passing" json:",omitempty"`
 	FailuresBeforeWarning  int `key:"failures_before_warning" doc:"consecutive failures before warning" json:",omitempty"`
@@ -195,4 +202,49 @@ func (d *Duration) UnmarshalJSON(b []byte) error {
 	}
 	*d = Duration(v)
 	return nil
+}
+
+// StatusList names HTTP statuses as a user has written them. Each item is a status such as 401, a range such as 401-403, a
+// class such as 3xx, or several of these with commas between them.
+type StatusList []string
+
+// statusRange matches a status, a range or a class. Programs whose numbers are all floats write 401.0.
+var statusRange = regexp.MustCompile(`^(?:([1-5]\d\d)(?:\.0| *- *([1-5]\d\d))?|([1-5])[xX][xX])$`)
+
+// Parse returns the set of the statuses. If any part of the list is wrong, it returns none.
+func (l StatusList) Parse() (map[int]bool, error) {
+	statuses := map[int]bool{}
+	for part := range strings.SplitSeq(strings.Join(l, ","), ",") {
+		if part = strings.TrimSpace(part); part == "" {
+			continue
+		}
+		m := statusRange.FindStringSubmatch(part)
+		if m == nil {
+			return nil, fmt.Errorf("%.40q is not an HTTP status: write a status (401), a range (401-403) or a class (3xx), "+
+				"with commas between several", part)
+		}
+		low, _ := strconv.Atoi(cmp.Or(m[1], m[3]+"00")) // The pattern admits only digits.
+		high, _ := strconv.Atoi(cmp.Or(m[2], m[1], m[3]+"99"))
+		if low > high {
+			return nil, fmt.Errorf("the range %.40q is empty: write the lower status first", part)
+		}
+		for status := low; status <= high; status++ {
+			statuses[status] = true
+		}
+	}
+	return statuses, nil
+}
+
+// UnmarshalJSON reads a number, a string, or a list of those. Any other value becomes an item that Parse refuses.
+func (l *StatusList) UnmarshalJSON(b []byte) error {
+	var items []any
+	err := json.Unmarshal(b, &items)
+	if err != nil {
+		err = json.Unmarshal([]byte("["+string(b)+"]"), &items)
+	}
+	*l = nil
+	for _, item := range items {
+		*l = append(*l, fmt.Sprint(item))
+	}
+	return err
 }

@@ -151,6 +151,7 @@ func (d *CheckDefinition) validateTarget() error {
 	run := d.CheckTarget
 	run.TTL, run.AliasNode, run.AliasService = 0, "", ""
 	timed := run.Kind() != "" // all other kinds run at an interval
+	accepted, err := d.AcceptStatus.Parse()
 	switch {
 	case strings.ContainsRune(d.ID+d.Name, 0):
 		return fmt.Errorf("ID %q or name %q contains a zero byte; take it out", d.ID, d.Name)
@@ -176,6 +177,10 @@ func (d *CheckDefinition) validateTarget() error {
 		return errors.New("FailuresBeforeWarning can't be higher than FailuresBeforeCritical")
 	case d.Timeout < 0 || d.SuccessBeforePassing < 0 || d.FailuresBeforeWarning < 0 || d.FailuresBeforeCritical < 0 || d.DeregisterCriticalServiceAfter < 0:
 		return errors.New("durations and thresholds cannot be negative")
+	case err != nil:
+		return fmt.Errorf("accept_status: %w", err)
+	case len(accepted) > 0 && d.Kind() != CheckHTTP:
+		return errors.New("accept_status is only for HTTP checks: remove it, or make this an HTTP check")
 	}
 	return nil
 }

@@ -28,3 +28,9 @@ func TestAgent_JournalOf060LosesNoField(t *testing.T) {
 	})
 	testutil.Equal(t, len(values), 0)
 }
+
+func TestAgent_AcceptedStatusesOutlastARestart(t *testing.T) {
+	o := &overridable{T: t, f: newFake()}
+	o.openJournal("testdata/accept-status-1.journal")
+	testutil.Equal(t, o.a.host.checks["service:nas"].def.AcceptStatus, berth.StatusList{"401"})
+}
