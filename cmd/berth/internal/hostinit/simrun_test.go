@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"berth"
 	"berth/cmd/berth/internal/hostinit/internal/hostfs"
 	"berth/cmd/berth/internal/hostinit/internal/localagent"
 	"berth/cmd/berth/internal/hostinit/internal/portcheck"
@@ -196,6 +197,12 @@ func (r *simRun) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		r.host.t.Error("the agent is told to leave the cluster that it was in before")
 	}
 	result, err := a.serve(req)
+	// The API responds to the deletion of a missing token with 404. A join sends one when the simulated agent has listed a
+	// token whose deletion it has not applied yet.
+	if req.Method == http.MethodDelete && errors.Is(err, berth.ErrACLNotFound) {
+		http.Error(w, "Cannot find token to delete", http.StatusNotFound)
+		return
+	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return

@@ -23,12 +23,16 @@ import (
 type tokenCluster struct {
 	created map[string]uint64 // by accessor
 	fails   string            // the last segment of a path
+	gone    string            // a token that somebody else deletes after the list
 }
 
 func (c *tokenCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch id := path.Base(r.URL.Path); {
 	case id == c.fails:
 		http.Error(w, "No cluster leader", http.StatusInternalServerError)
+	case id == c.gone:
+		delete(c.created, id)
+		http.Error(w, "Cannot find token to delete", http.StatusNotFound)
 	case r.Method == http.MethodDelete:
 		delete(c.created, id)
 	default:
@@ -86,6 +90,15 @@ func TestFinish_RevokesUntilItHasWorked(t *testing.T) {
 	testutil.NoError(t, e.Finish(t.Context()))
 	says(t, &out, "server: 1 key.", "!Warning", `"of a" (a) stays revoked`, "!of b")
 	testutil.Equal(t, []any{c.valid(), pending()}, []any{"", false})
+}
+
+func TestFinish_ATokenThatIsGoneCountsAsRevoked(t *testing.T) {
+	var out strings.Builder
+	c := &tokenCluster{created: map[string]uint64{"a": 1}, gone: "a"}
+	e, pending := movedAside(t, &out, c, "before-init-1", 2)
+	testutil.NoError(t, e.Finish(t.Context()))
+	says(t, &out, `"of a" (a) stays revoked`, "!Warning")
+	testutil.Equal(t, pending(), false)
 }
 
 func TestGiveWay_AJoinRevokesOnlyWhatItsSideHasRevoked(t *testing.T) {
