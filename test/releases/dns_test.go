@@ -171,10 +171,10 @@ func (p *dnsPair) compare(t *testing.T, queries []dnsQuery) {
 		for _, turn := range []string{"first", "second"} {
 			began := time.Now()
 			want, got := was.resolve(q), now.resolve(q)
-			if got != want && time.Since(began) > shortestWait { // a busy machine has made one of them give up
+			if !p.agrees(q, want, got) && time.Since(began) > shortestWait { // a busy machine has made one of them give up
 				want, got = was.resolve(q), now.resolve(q)
 			}
-			if got != want {
+			if !p.agrees(q, want, got) {
 				differences = append(differences, fmt.Sprintf("%s, %s response\nrelease: %s\nthis build: %s", q, turn, want, got))
 			}
 			responses[q.String()] = want

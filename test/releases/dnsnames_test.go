@@ -123,4 +123,6 @@ was-away.lan away.proven.example offer.proven.example a.wildcard-none.proven.exa
 b.wildoffer-none.proven.example _ldap._tcp.claimed-public.proven.example _http._tcp.pending-public.proven.example
 a.closed.proven.example a.masq.proven.example a.routed.proven.example moved.proven.example
 a.closed.labels.example a.masq.labels.example a.routed.labels.example moved.labels.example
+_8080._https.shop.added.example _8080._https.unknown.added.example _8080._https.pending-public.proven.example
+_8080._https.path-public.proven.example _8080._https.to--shop.added.example
 `
