@@ -61,6 +61,7 @@ func TestHost_PrintHasTheUsersDomains(t *testing.T) {
 	for _, want := range []string{
 		"rebind-domain-ok=/consul/apps.internal/example.com/example.org/internal/\n", "server=/apps.internal/10.0.0.1#53",
 		`zone "example.com" IN`, `private-domain: "example.com"`, "~consul ~apps.internal", "#prevent-a-loop",
+		"dnsmasq 2.92 or later", "\n    #trust-anchor=example.com\n",
 	} {
 		if !strings.Contains(r.stdout, want) {
 			t.Errorf("no %q in:\n%s", want, r.stdout)

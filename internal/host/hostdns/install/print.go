@@ -15,6 +15,10 @@ import (
 const (
 	bindZone = `    zone "NAME" IN { type forward; forward only; forwarders { %[2]s port %[3]d; }; };
 `
+	// The trust anchors are comments, so that pasting them cannot stop an older dnsmasq.
+	anchorAdvice = `    # With DNSSEC and dnsmasq 2.92 or later (Pi-hole FTL 6.2), uncomment the trust-anchor of each
+    # signed public domain. Older versions do not start with such a line.
+`
 	// Without the local zone, unbound itself denies the names below home.arpa and test.
 	unboundExceptions = `        domain-insecure: "NAME"
         local-zone: "NAME" transparent
@@ -45,16 +49,16 @@ func snippets(at netip.AddrPort, domain string, user []string) string {
 		all = slices.DeleteFunc(all, func(name string) bool { return !resolvconf.ValidDomain(name) })
 		return fmt.Sprintf(macHeading+each(all, macFile), at, at.Addr(), at.Port(), platform.ResolverDir)
 	}
-	var rebind, private, advice string
+	var dnsmasq, private, advice string
 	if len(user) > 0 {
-		rebind = "    rebind-domain-ok=/" + each(all, "NAME/") + "\n"
+		dnsmasq = "    rebind-domain-ok=/" + each(all, "NAME/") + "\n" + anchorAdvice + each(user, "    #trust-anchor=NAME\n")
 		private = each(all, "        private-domain: \"NAME\"\n")
 		advice = loopAdvice
 	}
 	return fmt.Sprintf(`Other resolvers in front of berth at %[1]s:
 
 dnsmasq, /etc/dnsmasq.d/berth.conf:
-`+each(all, "    server=/NAME/%[2]s#%[3]d\n")+rebind+`  use-stale-cache gives old addresses: remove it, or in Pi-hole set dns.cache.optimizer to -1
+`+each(all, "    server=/NAME/%[2]s#%[3]d\n")+dnsmasq+`  use-stale-cache gives old addresses: remove it, or in Pi-hole set dns.cache.optimizer to -1
 
 BIND, named.conf (it validates: the domain is not in the signed root):
 `+each(all, bindZone)+`    options { validate-except { `+each(all, `"NAME"; `)+`}; };
