@@ -3,10 +3,12 @@ package agent
 import (
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"berth"
 	"berth/agent/check"
+	"berth/internal/apitypes"
 	"berth/internal/problems"
 	"berth/internal/signal"
 )
@@ -126,7 +128,9 @@ func (c *localCheck) start(old *localCheck) {
 		h.aliases.add(c.def.AliasService, c.id)
 		c.followLocal()
 	default:
-		runner, err := h.runners.New(c.def, c.src.name == berth.SourceDocker)
+		def := *c.def
+		def.AcceptName = c.acceptName()
+		runner, err := h.runners.New(&def, c.src.name == berth.SourceDocker)
 		if err != nil {
 			c.row.Status, c.row.Output = berth.StatusCritical, err.Error()
 			return
@@ -146,6 +150,20 @@ func (c *localCheck) start(old *localCheck) {
 			c.counters.Adopt(old.counters)
 		}
 	}
+}
+
+// acceptName returns the name of AcceptStatus in the place where the user has defined the check.
+func (c *localCheck) acceptName() string {
+	svc := c.host.services[c.def.ServiceID]
+	ofRegistrator := svc != nil && svc.row.Meta[apitypes.MetaRegistrator] != ""
+	number, ofService := strings.CutPrefix(c.id, "service:"+c.def.ServiceID) // The second check has ":2".
+	switch {
+	case c.src.name == berth.SourceDocker, ofRegistrator && ofService:
+		return "the label SERVICE_CHECK" + strings.ReplaceAll(number, ":", "_") + "_ACCEPT_STATUS"
+	case c.src.name == berth.SourceAPI && ofService:
+		return "-check-accept-status, or to accept_status in its definition"
+	}
+	return "accept_status in its definition"
 }
 
 var errChecksWait = errors.New("checks run late, because those that hang hold the file descriptors " +

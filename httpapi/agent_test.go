@@ -89,6 +89,15 @@ func TestAgentRegister_Refusals(t *testing.T) {
 	}
 }
 
+func TestAgentRegister_AcceptStatus(t *testing.T) {
+	h := newHarness(t)
+	for _, member := range []string{`"AcceptStatus":401`, `"accept_status":"401"`, `"acceptstatus":[401]`} {
+		h.want("PUT", "/v1/agent/service/register", `{"Name":"web","Check":{"HTTP":"/","Interval":"1s",`+member+`}}`, 200, "")
+		testutil.Equal(t, h.agent.lastDef.Check.AcceptStatus, berth.StatusList{"401"})
+		h.want("PUT", "/v1/agent/check/register", `{"Name":"c","TTL":"1s",`+member+`}`, 400, "only for HTTP checks")
+	}
+}
+
 // All spellings of a member reach the agent as the same definition.
 func TestAgentRegister_Spellings(t *testing.T) {
 	h := newHarness(t)

@@ -128,6 +128,8 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   Read the whole list again when ` + "`Rules`" + ` changes.
 - The ` + "`Definition`" + ` of an alias check has its ` + "`AliasNode`" + ` and ` + "`AliasService`" + `.
 - A service's definition may have ` + "`Hosts`" + `, its [names in your domains](devices.md). That also needs node:write on the agent's node.
+- An HTTP check's definition may have ` + "`AcceptStatus`" + `, the [statuses that pass besides 2xx](labels.md#an-application-behind-a-login),
+  as a number, a string or a list.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
 - ` + "`/v1/session/create?lease=30s`" + ` replaces the body's TTL with that one, and its behaviour with ` + "`release`" + `.

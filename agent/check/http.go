@@ -20,6 +20,7 @@ type httpRunner struct {
 	def       *berth.CheckDefinition
 	method    string
 	client    *http.Client
+	accepted  map[int]bool // These statuses pass besides 2xx.
 	outputMax int
 }
 
@@ -45,13 +46,31 @@ func (r *Runners) newHTTP(def *berth.CheckDefinition, confined bool, outputMax i
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
 		return nil, fmt.Errorf("check %q: HTTP is not a URL: %s", def.ID, remedy)
 	}
-	c := &http.Client{Transport: r.transport(def, r.dialer(def, confined, u.Host)), Timeout: cmp.Or(def.Timeout.D(), defaultTimeout)}
-	if def.DisableRedirects {
-		c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	} else if def.StayOnHost {
-		c.CheckRedirect = stayOnHost
+	h := &httpRunner{def: def, method: cmp.Or(def.Method, http.MethodGet), outputMax: outputMax}
+	if h.accepted, err = def.AcceptStatus.Parse(); err != nil {
+		return nil, fmt.Errorf("check %q: %w", def.ID, err)
 	}
-	return &httpRunner{def: def, method: cmp.Or(def.Method, http.MethodGet), client: c, outputMax: outputMax}, nil
+	h.client = &http.Client{
+		Transport: r.transport(def, r.dialer(def, confined, u.Host)), CheckRedirect: h.checkRedirect,
+		Timeout: cmp.Or(def.Timeout.D(), defaultTimeout),
+	}
+	return h, nil
+}
+
+// checkRedirect follows no redirect whose status is accepted, because a login page is often on another host.
+func (h *httpRunner) checkRedirect(req *http.Request, via []*http.Request) error {
+	const maxRedirects = 10 // as net/http's default policy
+	safe := req.Method == http.MethodGet || req.Method == http.MethodHead
+	unsafeAtOtherPort := req.URL.Port() != via[0].URL.Port() && !safe // That may be another service.
+	switch {
+	case h.def.DisableRedirects, h.accepted[req.Response.StatusCode]:
+		return http.ErrUseLastResponse
+	case len(via) >= maxRedirects:
+		return fmt.Errorf("stopped after %d redirects", maxRedirects)
+	case h.def.StayOnHost && (req.URL.Hostname() != via[0].URL.Hostname() || unsafeAtOtherPort):
+		return fmt.Errorf("redirect to %s is not followed: it is not the checked host", req.URL.Host)
+	}
+	return nil
 }
 
 func (h *httpRunner) Run(ctx context.Context) Result {
@@ -82,9 +101,13 @@ func (h *httpRunner) Run(ctx context.Context) Result {
 	if _, err := io.Copy(body, io.LimitReader(resp.Body, maxBody)); err != nil {
 		remark = " (the body did not end)" // as with an event stream; the status decides
 	}
+	needsLogin := resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden
+	if needsLogin && !h.accepted[resp.StatusCode] && h.def.AcceptName != "" {
+		remark += fmt.Sprintf(" (if that is its login, add %d to %s)", resp.StatusCode, h.def.AcceptName)
+	}
 	r := passing("HTTP %s %s: %s%s Output: %s", h.method, h.def.HTTP, resp.Status, remark, body)
 	switch {
-	case resp.StatusCode >= 200 && resp.StatusCode <= 299:
+	case resp.StatusCode >= 200 && resp.StatusCode <= 299, h.accepted[resp.StatusCode]:
 	case resp.StatusCode == http.StatusTooManyRequests:
 		r.Status = berth.StatusWarning
 	default:

@@ -102,3 +102,28 @@ func TestServices_NotesOnADevice(t *testing.T) {
 	mustShow(t, onTerminal(t, "services register -name nas -port 80 -check-tcp", environ...), "add -tag http")
 	mustShow(t, onTerminal(t, "services deregister -id nas", environ...), "is registered on old, and not with this agent")
 }
+
+func TestServices_RegisterADeviceWithALogin(t *testing.T) {
+	device := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	defer device.Close()
+	a := startLiveWith(t, "", "-dev")
+	register := func(flags string) []string { return strings.Fields("services register -name nas -port 80 " + flags) }
+	check := "-check-http " + device.URL
+	a.run(register("-check-tcp -check-accept-status 401")...).mustSay(t, 1, "needs -check-http")
+	a.run(register(check+" -check-accept-status 4O1")...).mustSay(t, 1, `"4O1" is not an HTTP status`)
+	a.run(register(check+" -check-accept-status 401 403")...).mustSay(t, 1, "take commas")
+	a.want(register(check)...)
+	a.awaitOutput("add 401 to -check-accept-status", "instances", "nas", "-format", "json")
+	a.want(register(check + " -check-accept-status 401 -check-accept-status 302,403")...)
+	a.want("wait", "nas")
+	for name, text := range map[string]string{
+		"a.yaml": `service: {name: yaml, check: {http: %q, interval: 1s, accept_status: [302, 400-403]}}`,
+		"a.json": `{"service": {"name": "json", "check": {"HTTP": %q, "Interval": "1s", "AcceptStatus": 401}}}`,
+		"a.hcl":  `service { name = "hcl" check { http = %q interval = "1s" accept_status = "2xx,401" } }`,
+	} {
+		file := filepath.Join(t.TempDir(), name)
+		testutil.NoError(t, os.WriteFile(file, fmt.Appendf(nil, text, device.URL), 0o600))
+		a.want("services", "register", file)
+		a.want("wait", name[2:])
+	}
+}

@@ -63,3 +63,6 @@ type AgentDebugConfig struct {
 	AllowHosts              []string `json:"registrator.allow_hosts"`
 	NeedsRestart            []string `json:",omitempty"` // as in Reloaded
 }
+
+// MetaRegistrator is the metadata key of the services that `berth registrator` has registered through the API.
+const MetaRegistrator = "registrator-owner"

@@ -107,6 +107,14 @@ func AsOwn(err error) error {
 	return err
 }
 
+// ExplainRegistration adds the remedy to the error of an agent that is too old for a definition. Any other error stays as it is.
+func ExplainRegistration(err error) error {
+	if HasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), `unknown field "AcceptStatus"`) {
+		return fmt.Errorf("%w: accepted statuses need an agent of berth 0.7.0 or later: upgrade it, or remove that setting", err)
+	}
+	return err
+}
+
 const lacksPermission = "lacks permission"
 
 // newStatusError reads and closes a response with a status other than 2xx.

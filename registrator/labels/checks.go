@@ -187,6 +187,12 @@ func (cb *checkBuilder) http(scheme, value string) bool {
 	}
 	c.HTTP = url
 	c.DisableRedirects = cb.isSet("disable_redirects")
+	accepted := berth.StatusList{cb.get("accept_status")}
+	if statuses, err := accepted.Parse(); err != nil { // The check stays, because an instance without it would pass.
+		cb.drop("accept_status", accepted[0], err.Error())
+	} else if len(statuses) > 0 {
+		c.AcceptStatus = accepted
+	}
 	if h := cb.get("header"); h != "" {
 		c.Header = cb.header(h)
 	}

@@ -75,6 +75,7 @@ var checkKeys = map[string]bool{
 	"check_header": false, "check_disable_redirects": false, "check_tls_server_name": false, "check_shell": false,
 	"check_docker_shell": false, "check_docker_health": false, "check_name": false, "check_notes": false,
 	"check_success_before_passing": false, "check_failures_before_critical": false, "check_failures_before_warning": false,
+	"check_accept_status": false,
 }
 
 // checkTypes are the keys that choose a check's type. Of several the first counts, as in gliderlabs/registrator.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"berth"
 	"berth/internal/text/spelling"
 )
 
@@ -284,6 +285,7 @@ var checkSynonyms = map[string]string{
 
 var (
 	checkWord    = regexp.MustCompile(`(health)?checks?|health|probe|(readi|live)ness`)
+	statusWord   = regexp.MustCompile(`status|code|accept|expect`)
 	typeAndRest  = regexp.MustCompile(`^(https?|tcp|udp|grpc)(.+)$`)
 	looksLikeURL = regexp.MustCompile(`^["']?(/|https?://)`)
 )
@@ -299,6 +301,9 @@ func paraphrasedCheck(words []string, value string) string {
 			return key
 		}
 		return ""
+	}
+	if _, err := (berth.StatusList{value}).Parse(); err == nil && value != "" && statusWord.MatchString(joined) {
+		return "check_accept_status"
 	}
 	if rest == "" || rest == "type" {
 		switch yes, isFlag := spelling.YesNo(value); {

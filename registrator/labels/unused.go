@@ -240,6 +240,9 @@ func (b *builder) reportUnreadCheck(st *setting, p Port) {
 		if strings.HasSuffix(key, "_method") && strings.Contains(chosen.field, "http") {
 			why = b.keys.suggest(st, why, st.renamed(st.scope, chosen.field+"_method"))
 		}
+		if key == "accept_status" {
+			why += "; remove it, or use " + keyName(chosen.scope, checkPrefix(n)+"http")
+		}
 		b.keys.refuse(st, why)
 	case st.scope.rank() >= chosen.scope.rank(): // else it is the default for other ports
 		why := "a check has one type, and " + chosen.name + " comes first"

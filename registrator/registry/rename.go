@@ -82,7 +82,7 @@ func (s *Sink) put(ctx context.Context, d *berth.ServiceDefinition, r registrati
 			r.Checks[i].Status = old.Status
 		}
 	}
-	return agent.Put(ctx, "/v1/agent/service/register", nil, r, nil)
+	return client.ExplainRegistration(agent.Put(ctx, "/v1/agent/service/register", nil, r, nil))
 }
 
 // noteDrains remembers the drains of renamed containers until moveDrain succeeds. It runs before the first write of a

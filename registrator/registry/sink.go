@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/apitypes"
 	"berth/internal/backoff"
 	"berth/internal/client"
 	"berth/internal/host/sockets"
@@ -192,7 +193,7 @@ func brief(err error) error {
 const (
 	// metaOwner is the metadata by which a Sink knows its services again: <node>/<hash of the registration>-<container>.
 	// Clients of the API cannot set keys that begin with berth.MetaPrefix.
-	metaOwner = "registrator-owner"
+	metaOwner = apitypes.MetaRegistrator
 	// statusTTL is how long a status that Docker gave counts when this program does not run any more.
 	statusTTL = berth.Duration(24 * time.Hour)
 )

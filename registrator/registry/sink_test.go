@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -129,4 +130,20 @@ func TestTrouble_TokenMayNotWrite(t *testing.T) {
 	})
 	cancel()
 	testutil.NoError(t, <-done)
+}
+
+func TestCompare_AnAgentWithoutAcceptedStatuses(t *testing.T) {
+	s, log := sinkAt(t, func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); bytes.Contains(body, []byte(`"AcceptStatus":["401"]`)) {
+			http.Error(w, `Request decode failed: json: unknown field "AcceptStatus"`, http.StatusBadRequest)
+			return
+		}
+		_, _ = fmt.Fprint(w, "{}")
+	})
+	checks := []*berth.CheckDefinition{{ID: "service:web", AcceptStatus: berth.StatusList{"401"}}}
+	testutil.NoError(t, s.Replace("", []berth.ServiceDefinition{{ID: "web", Name: "web", Checks: checks}}))
+	testutil.NoError(t, s.Compare(t.Context(), false))
+	if !strings.Contains(log.String(), "upgrade it, or remove that setting") {
+		t.Errorf("log: %s", log)
+	}
 }

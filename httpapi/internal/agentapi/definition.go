@@ -82,23 +82,24 @@ type checkBody struct {
 }
 
 type checkAliases struct {
-	Args2                   []string        `json:"script_args"`
-	ServiceID2              *string         `json:"service_id"`
-	DockerContainerID2      *string         `json:"docker_container_id"`
-	TLSServerName2          *string         `json:"tls_server_name"`
-	TLSSkipVerify2          *bool           `json:"tls_skip_verify"`
-	TCPUseTLS2              *bool           `json:"tcp_use_tls"`
-	GRPCUseTLS2             *bool           `json:"grpc_use_tls"`
-	H2PingUseTLS2           *bool           `json:"h2ping_use_tls"`
-	DisableRedirects2       *bool           `json:"disable_redirects"`
-	OutputMaxSize2          *int            `json:"output_max_size"`
-	SuccessBeforePassing2   *int            `json:"success_before_passing"`
-	FailuresBeforeWarning2  *int            `json:"failures_before_warning"`
-	FailuresBeforeCritical2 *int            `json:"failures_before_critical"`
-	AliasNode2              *string         `json:"alias_node"`
-	AliasService2           *string         `json:"alias_service"`
-	OSService2              *string         `json:"os_service"`
-	Deregister2             *berth.Duration `json:"deregister_critical_service_after"`
+	Args2                   []string          `json:"script_args"`
+	ServiceID2              *string           `json:"service_id"`
+	DockerContainerID2      *string           `json:"docker_container_id"`
+	TLSServerName2          *string           `json:"tls_server_name"`
+	TLSSkipVerify2          *bool             `json:"tls_skip_verify"`
+	TCPUseTLS2              *bool             `json:"tcp_use_tls"`
+	GRPCUseTLS2             *bool             `json:"grpc_use_tls"`
+	H2PingUseTLS2           *bool             `json:"h2ping_use_tls"`
+	DisableRedirects2       *bool             `json:"disable_redirects"`
+	AcceptStatus2           *berth.StatusList `json:"accept_status"`
+	OutputMaxSize2          *int              `json:"output_max_size"`
+	SuccessBeforePassing2   *int              `json:"success_before_passing"`
+	FailuresBeforeWarning2  *int              `json:"failures_before_warning"`
+	FailuresBeforeCritical2 *int              `json:"failures_before_critical"`
+	AliasNode2              *string           `json:"alias_node"`
+	AliasService2           *string           `json:"alias_service"`
+	OSService2              *string           `json:"os_service"`
+	Deregister2             *berth.Duration   `json:"deregister_critical_service_after"`
 }
 
 func (b *checkBody) definition() (*berth.CheckDefinition, error) {
@@ -126,6 +127,7 @@ func (b *checkBody) definition() (*berth.CheckDefinition, error) {
 	override(&d.TCPUseTLS, a.TCPUseTLS2)
 	override(&d.GRPCUseTLS, a.GRPCUseTLS2)
 	override(&d.DisableRedirects, a.DisableRedirects2)
+	override(&d.AcceptStatus, a.AcceptStatus2)
 	override(&d.OutputMaxSize, a.OutputMaxSize2)
 	override(&d.SuccessBeforePassing, a.SuccessBeforePassing2)
 	override(&d.FailuresBeforeWarning, a.FailuresBeforeWarning2)

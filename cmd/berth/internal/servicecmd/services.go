@@ -14,6 +14,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/daemon/options"
+	"berth/internal/client"
 	"berth/internal/dropin/consulservice"
 	"berth/internal/text/plain"
 )
@@ -58,6 +59,7 @@ type registerCommand struct {
 	hosts     cli.Words
 	checkHTTP string
 	checkTCP  bool
+	accepted  cli.Words
 }
 
 func (c *registerCommand) Flags(f *cli.FlagSet) {
@@ -69,7 +71,8 @@ func (c *registerCommand) Flags(f *cli.FlagSet) {
 	f.StringVar(&c.def.SocketPath, "socket", "", "unix socket instead of address and port")
 	f.StringVar(&c.def.Kind, "kind", "", "accepted when empty; there is no service mesh")
 	f.StringVar(&c.checkHTTP, "check-http", "", "path that must respond with 2xx every 10 s; for HTTPS, the whole URL")
-	f.BoolVar(&c.checkTCP, "check-tcp", false, "the port must accept connections; also for a device with a login or a self-signed certificate")
+	f.Var(&c.accepted, "check-accept-status", "statuses that pass -check-http besides 2xx, such as 401 or 302,401-403 for a login")
+	f.BoolVar(&c.checkTCP, "check-tcp", false, "the port must accept connections; also for a device with a self-signed certificate")
 	f.Var(&c.hosts, "hosts", "comma-separated names below a private domain such as lan, or one of 'berth domain add'")
 	f.Var(&c.tags, "tag", "tag; repeatable")
 	f.Var(&c.meta, "meta", "metadata key=value; repeatable")
@@ -101,7 +104,7 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 			e.Errorf("Warning: %s", why) // Consul takes such a definition, and programs may read it in the catalog
 		}
 		if err := register(e.Ctx, d); err != nil {
-			return e.Errorf("Error registering service %q: %v", d.Name, err)
+			return e.Errorf("Error registering service %q: %v", d.Name, client.ExplainRegistration(err))
 		}
 		e.Printf("Registered service: %s", d.Name)
 	}
@@ -113,19 +116,19 @@ func (c *registerCommand) Run(e *cli.Env, args []string) int {
 
 // addChecks leaves their address to the agent, which knows that of its node.
 func (c *registerCommand) addChecks() error {
-	add := func(target berth.CheckTarget) {
+	add := func(target berth.CheckTarget, accepted []string) {
 		target.Interval, target.Timeout = checkInterval, checkInterval
-		c.def.Checks = append(c.def.Checks, &berth.CheckDefinition{CheckTarget: target})
+		c.def.Checks = append(c.def.Checks, &berth.CheckDefinition{CheckTarget: target, AcceptStatus: accepted})
 	}
 	isPath := strings.HasPrefix(c.checkHTTP, "/")
 	if c.def.Port == 0 && (isPath || c.checkTCP) {
 		return errors.New("the check needs the service's port: add -port")
 	}
 	if c.checkHTTP != "" {
-		add(berth.CheckTarget{HTTP: c.checkHTTP})
+		add(berth.CheckTarget{HTTP: c.checkHTTP}, c.accepted)
 	}
 	if c.checkTCP {
-		add(berth.CheckTarget{TCP: berth.OwnPort})
+		add(berth.CheckTarget{TCP: berth.OwnPort}, nil)
 	}
 	return nil
 }
@@ -135,8 +138,11 @@ func (c *registerCommand) definitions(files []string) ([]berth.ServiceDefinition
 	if c.checkHTTP != "" && !consulservice.IsHTTPTarget(c.checkHTTP) {
 		return nil, fmt.Errorf("-check-http %q: give a path such as /health, or an http or https URL", c.checkHTTP)
 	}
+	if len(c.accepted) > 0 && c.checkHTTP == "" {
+		return nil, errors.New("-check-accept-status needs -check-http; in a file, write accept_status in the HTTP check")
+	}
 	if len(files) > 0 && (c.checkTCP || c.checkHTTP != "" || len(c.hosts) > 0) {
-		return nil, fmt.Errorf("unexpected argument %q: -check-tcp takes no value, -hosts takes commas, "+
+		return nil, fmt.Errorf("unexpected argument %q: -check-tcp takes no value, -hosts and -check-accept-status take commas, "+
 			"and a file has its own check and hosts", files[0])
 	}
 	if len(files) > 0 {
