@@ -6,9 +6,6 @@ import (
 	"github.com/miekg/dns"
 )
 
-// lacksBinding marks a response of withoutPublicBinding. Its value is apart from those of the other lacks.
-const lacksBinding lack = 255
-
 // isBinding reports whether a query is for a service binding, which is an HTTPS or SVCB record (RFC 9460).
 func isBinding(q *wire.Query) bool { return q.Type == dns.TypeHTTPS || q.Type == dns.TypeSVCB }
 

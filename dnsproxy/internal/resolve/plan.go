@@ -78,6 +78,7 @@ const (
 	lacksInstance lack = iota + 1 // no instance of a host name is usable, and only the upstreams can tell NODATA from NXDOMAIN
 	lacksPort                     // no instance serves this SRV name
 	lacksUpstream                 // the query must not be forwarded
+	lacksBinding                  // see withoutPublicBinding
 )
 
 func respond(a *response.Response) Plan { return Plan{outcome: a} }
