@@ -78,6 +78,9 @@ func (r *Registrator) step(ctx context.Context) time.Duration {
 		r.reconnect.fire()
 	}
 	r.collectResults(now)
+	if r.state.settings.proxyChanged(r.state.records, r.state.synced) {
+		r.state.rebuildAll(now)
+	}
 	for _, rec := range r.state.proxies.follow(r.state.records, r.state.synced) {
 		r.state.settle(rec, now)
 	}

@@ -13,13 +13,14 @@ import (
 	"berth"
 	"berth/internal/domains"
 	hostsockets "berth/internal/host/sockets"
+	"berth/internal/proxied"
 	"berth/registrator/internal/engine"
 	"berth/registrator/internal/proxylabels"
 	"berth/registrator/labels"
 )
 
 // settingsReader reads containers' labels and variables. It owns what their meaning depends on besides the container:
-// this host's addresses and the cluster's domains.
+// this host's addresses, a setting of its proxy, and the cluster's domains.
 type settingsReader struct {
 	cfg    *Config
 	log    *slog.Logger
@@ -30,6 +31,7 @@ type settingsReader struct {
 	nodeAddr, nodeAddr6 netip.Addr       // of this host; invalid: none
 	domains             []domains.Domain // the last result of Config.Domains
 	domainsUnknown      bool
+	scansStopped        bool // see labels.Host
 }
 
 // readHost looks up the node's addresses and the domains.
@@ -45,6 +47,21 @@ func (sr *settingsReader) hostChanged() bool {
 		return true
 	}
 	return sr.readDomains() // no event announces that they have become known
+}
+
+// proxyChanged reports whether all settings have to be read again, because a proxy that scans stopped containers has come or
+// gone. Until the first pass is complete, the instances from docker.json tell that there may be one.
+func (sr *settingsReader) proxyChanged(all records, synced bool) bool {
+	before := sr.scansStopped
+	sr.scansStopped = before && !synced
+	routed := func(d berth.ServiceDefinition) bool { return d.Meta[proxied.MetaRouted] != "" }
+	for _, rec := range all {
+		scans := rec.last != nil && !rec.removed && rec.last.ScansStopped
+		if scans || (!synced && slices.ContainsFunc(rec.defs, routed)) {
+			sr.scansStopped = true
+		}
+	}
+	return sr.scansStopped != before
 }
 
 // rebuild reads the settings of a running container.
@@ -71,7 +88,7 @@ func (sr *settingsReader) read(rec *record, c, network *engine.Container) (out l
 		}
 	}()
 	host := sr.host()
-	host.TraefikDefines, host.Domains = sr.traefikDefines(rec), sr.domainsFor(rec)
+	host.TraefikDefines, host.Domains, host.ScansStopped = sr.traefikDefines(rec), sr.domainsFor(rec), sr.scansStopped
 	return sr.labels.Read(&c.Container, &network.Networking, host)
 }
 
@@ -155,7 +172,7 @@ func serviceNames(defs []berth.ServiceDefinition) (names []string) {
 // readWaking finds the names that stay registered while the container is stopped, because a request starts it.
 func (sr *settingsReader) readWaking(rec *record) {
 	rec.waking = nil
-	if rec.last == nil || rec.removed || !proxylabels.Wakes(rec.last.Labels) {
+	if rec.last == nil || rec.removed || !(sr.scansStopped || proxylabels.Wakes(rec.last.Labels)) {
 		return
 	}
 	for _, in := range sr.read(rec, rec.last, rec.last).Proxied {

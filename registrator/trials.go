@@ -9,8 +9,8 @@ import (
 	"berth/registrator/internal/proxyprobe"
 )
 
-// maxTrials is how many names the host's proxies are asked for at a time. Names that have failed before get only a part
-// of that, because their requests may hang.
+// maxTrials is how many names the host's proxies are asked for at a time. Those that have been asked for before get
+// only a part of that, because their requests may hang.
 const (
 	maxTrials   = 8
 	maxRetrials = 4
@@ -38,7 +38,7 @@ func (r *Registrator) beginTrials(ctx context.Context, now time.Time) {
 			if s.proxies.trials == maxTrials {
 				return
 			}
-			if s.proxies.trials >= maxRetrials && gate.Verdict().Why != "" {
+			if s.proxies.trials >= maxRetrials && !gate.Urgent() {
 				continue
 			}
 			if trial, due := gate.Begin(now); due {

@@ -17,7 +17,8 @@ type Assessment struct {
 	Reason  string // why the instance is not healthy, or else why it is not chosen
 
 	// These are about the proof of a name in proxy labels.
-	Unproven string // why the instance only proposes its name, or ""
+	Unproven string // why the instance lacks it, or ""
+	Lapsed   bool   // the instance has had it, and still claims its name
 	Pending  bool   // its proxy has not been asked yet
 	Outdone  bool   // another instance with its paths has a better proof
 }
@@ -39,9 +40,9 @@ func (r Rules) Assess(entries []*berth.HealthEntry) []Assessment {
 		e, a := entries[i], &out[i]
 		a.Verdict = cmp.Or(unrouted[e], verdict)
 		a.State, a.Cause = r.State(e)
-		if proxied.Proposes(e.Service.Meta) {
+		if proof := proxied.ProofOf(e.Service.Meta); proof != proxied.Served {
 			a.Unproven, a.Outdone = proxied.WhyUnproven(e), proxied.Outdone(e, entries)
-			a.Pending = proxied.ProofOf(e.Service.Meta) == proxied.Pending
+			a.Pending, a.Lapsed = proof == proxied.Pending, proof == proxied.Lapsed
 		}
 		a.Reason = a.reason()
 	}
@@ -59,7 +60,7 @@ func (a Assessment) Beside(site *Standby) Assessment {
 // Yielding returns the assessment for a Situation with this value of Yields. A host whose proof has failed has looked for
 // another address itself, so its instance is LeftAlone or stays Chosen.
 func (a Assessment) Yielding(yields bool) Assessment {
-	if yields && a.Verdict == Chosen && (a.Unproven == "" || a.Pending) {
+	if yields && a.Verdict == Chosen && (a.Unproven == "" || a.Pending || a.Lapsed) {
 		a.Verdict = Yields
 	}
 	return a

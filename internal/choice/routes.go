@@ -31,7 +31,7 @@ func (r Rules) Serving(entries []*berth.HealthEntry) []*berth.HealthEntry {
 		}
 		return partial[key]
 	})
-	if best == proxied.Served { // the agents have settled who owns the name
+	if best.Claims() { // the agents have settled who owns the name
 		return entries
 	}
 	first := slices.MinFunc(entries, func(a, b *berth.HealthEntry) int { return cmp.Compare(a.Service.CreateIndex, b.Service.CreateIndex) })

@@ -51,7 +51,7 @@ func Evaluate(f *Facts) Result {
 	f = f.withSilentHostsFailed()
 	c := newCatalog(f)
 	list := slices.Concat(
-		c.serviceProblems(), c.crashes(), c.withAbsentHosts(c.hostProblems()), c.collisions(), c.fallbacks(),
+		c.serviceProblems(), c.crashes(), c.withAbsentHosts(c.hostProblems()), c.collisions(), c.fallbacks(), c.proofProblems(),
 		f.overlaps(), f.clonedNetworks(), c.reported(), f.blockedUDP(), f.blockedTCP(), f.clusterProblems())
 	list = f.withFork(list)
 	for i := range list {

@@ -25,6 +25,7 @@ type row struct {
 	remedy    string
 	openWhile string // for docs/reference/problems.md; variants have none
 
+	advice      bool // requests still arrive, so `berth doctor` lists the problem without failing
 	dismissible bool // its agent stores a dismissal in Dismissals; those of other warnings go to the WarningStore
 }
 

@@ -132,6 +132,9 @@ var (
 		openWhile: "a [notification](../operations.md#notifications) cannot be delivered"})
 )
 
+const routeRemedy = "Repair the proxy's route or certificate. The host asks again when the proxy has started, and else within " +
+	"a minute. `berth domain list` shows all such names."
+
 // The kinds of services and containers.
 var (
 	KindServiceDown = declare("service-down", row{severity: Critical, topic: "service",
@@ -160,6 +163,18 @@ var (
 			"problem closes within a minute. To end the failover, run `berth failover -remove $service`.",
 		openWhile: "a service is healthy here, but none of its [failover](datacenters.md#failover) " +
 			"datacenters has confirmed a healthy instance for 2 minutes"})
+	KindRouteBroken = declare("route-broken", row{severity: Critical,
+		what:      "The proxy on $node no longer serves $service",
+		remedy:    routeRemedy,
+		openWhile: "a name in proxy labels [fails its proof](domains.md#when-a-route-breaks) on each host that it leads to"})
+	KindRouteLost = declare("route-lost", row{severity: Warning, advice: true,
+		what:      "The proxy on $node no longer serves $service",
+		remedy:    routeRemedy,
+		openWhile: "a host fails that proof, but another passes it, or it is that of a path or a wildcard; `berth doctor` still exits with 0"})
+	KindRouteCertificate = declare("route-certificate", row{severity: Warning, advice: true,
+		what:      "The proxy on $node will soon lack a certificate for $service",
+		remedy:    "Renew it, or read in the proxy's log why that fails. `berth domain add` with the domain makes the hosts look again.",
+		openWhile: "the certificate of such a name is in the last tenth of its life; `berth doctor` still exits with 0"})
 	KindDNSMeta = declare("dns-meta", row{severity: Warning,
 		what:   "$service has a wrong DNS setting",
 		remedy: "Correct the instance's metadata, or its SERVICE_DNS_ label or variable.",

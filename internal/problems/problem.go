@@ -46,11 +46,14 @@ func HasKind(list []Problem, kind Kind) bool {
 // IsAbsence reports whether the problem is that its host is not there.
 func (p Problem) IsAbsence() bool { return p.Kind == KindHostSilent || p.Kind == KindHostMissing }
 
+// FailsDoctor reports whether the problem decides the exit status of `berth doctor`.
+func (p Problem) FailsDoctor() bool { return !table[p.Kind].advice }
+
 // IsOutage reports whether the problem is that a service or a host fails, as opposed to a wrong setting.
 func (p Problem) IsOutage() bool {
 	return len(p.Down) > 0 || slices.Contains([]Kind{
 		KindServiceDown, KindServiceDegraded, KindOnBackups, KindFailedOver, KindCrash, KindOverdue,
-		KindHostSilent, KindHostCheck, KindDockerUnreachable, KindNoLeader,
+		KindRouteBroken, KindHostSilent, KindHostCheck, KindDockerUnreachable, KindNoLeader,
 	}, p.Kind)
 }
 

@@ -8,11 +8,13 @@ import (
 )
 
 const (
-	// MetaProof has the instance's Proof. Unless that is Served, the instance only proposes its name: berth.MetaNames
-	// lacks it, and DNS returns the instance only if nothing else has an address for the name.
+	// MetaProof has the Proof of an instance that only proposes its name: berth.MetaNames lacks it, and DNS returns the
+	// instance only if nothing else has an address for the name.
 	MetaProof = berth.MetaPrefix + "proof"
-	// MetaUnproven says for people why the proof has failed.
+	// MetaUnproven says for people why the proof has failed. Without MetaProof, it marks a proof that has Lapsed.
 	MetaUnproven = berth.MetaPrefix + "unproven"
+	// MetaExpires has the end of the name's certificate in RFC 3339, during the last tenth of its life.
+	MetaExpires = berth.MetaPrefix + "expires"
 	// MetaLeftAlone marks a proposal whose host has seen that an upstream or another service has an address for the name.
 	MetaLeftAlone = berth.MetaPrefix + "left-alone"
 	// MetaRouted marks an instance whose container is stopped or unhealthy, and whose proxy routes the name all the same.
@@ -25,22 +27,31 @@ type Proof string
 // The values of Proof.
 const (
 	Served   Proof = ""         // as a browser needs it; or the domain takes names without proof
+	Lapsed   Proof = "lapsed"   // served once, but no longer; the instance keeps its claim to the name
 	Partly   Proof = "partly"   // served, but on another port, or without a certificate for the name
 	Unserved Proof = "unserved" // refused, or treated like an unknown name
 	Pending  Proof = "pending"  // the proxy has not been asked yet, or the container is still starting
 )
 
 // ProofOf returns the proof of the instance with this metadata. It is Served for any that is not proxied.
-func ProofOf(meta map[string]string) Proof { return Proof(meta[MetaProof]) }
+func ProofOf(meta map[string]string) Proof {
+	if !Proposes(meta) && meta[MetaUnproven] != "" {
+		return Lapsed
+	}
+	return Proof(meta[MetaProof])
+}
+
+// Claims reports whether the proof gives an instance its name.
+func (p Proof) Claims() bool { return p == Served || p == Lapsed }
 
 // Beats reports whether p is the better proof.
 func (p Proof) Beats(other Proof) bool {
-	order := []Proof{Unserved, Partly, Served}
+	order := []Proof{Unserved, Partly, Lapsed, Served}
 	return slices.Index(order, p) > slices.Index(order, other)
 }
 
 // Proposes reports whether the instance with this metadata only proposes its name.
-func Proposes(meta map[string]string) bool { return ProofOf(meta) != Served }
+func Proposes(meta map[string]string) bool { return meta[MetaProof] != "" }
 
 // LeftAlone reports whether the metadata has MetaLeftAlone.
 func LeftAlone(meta map[string]string) bool { return meta[MetaLeftAlone] != "" }
@@ -75,7 +86,7 @@ func StillRouted(e *berth.HealthEntry) bool {
 	})
 }
 
-// WhyUnproven says why an instance only proposes its name, or returns "".
+// WhyUnproven says why an instance lacks its proof, or returns "".
 func WhyUnproven(e *berth.HealthEntry) string {
 	switch ProofOf(e.Service.Meta) {
 	case Served:

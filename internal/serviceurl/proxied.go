@@ -42,13 +42,16 @@ func (s *service) leftAlone() bool {
 	return len(s.candidates) == 0 && choice.AllLeftAlone(s.all)
 }
 
-// proofNote says why a name that leads to an instance would yield to an upstream's record.
+// proofNote says why a name leads to an instance that lacks its proof.
 func (s *service) proofNote() []string {
 	if len(s.candidates) == 0 || s.assessed[s.candidates[0]].Unproven == "" || s.leftAlone() {
 		return nil
 	}
-	return []string{"The name is not proven, and leads here because nothing else has an address for it: " +
-		s.assessed[s.candidates[0]].Unproven + "."}
+	a := s.assessed[s.candidates[0]]
+	if a.Lapsed {
+		return []string{"No proxy serves the name any longer, so it stays where it was: " + a.Unproven + "."}
+	}
+	return []string{"The name is not proven, and leads here because nothing else has an address for it: " + a.Unproven + "."}
 }
 
 // chooseProxyPort is choosePort for a proxied name. The proxy spreads requests over the containers of its host.

@@ -96,6 +96,9 @@ type Host struct {
 	// Domains are allowed beside Options.AllowHosts.
 	Domains []domains.Domain
 
+	// ScansStopped is set if the host's caddy-docker-proxy keeps the routes of stopped containers.
+	ScansStopped bool
+
 	// TraefikDefines reports whether tags in the catalog define a name such as http.middlewares.login.
 	// If it is nil, all are taken as defined.
 	TraefikDefines func(name string) bool

@@ -57,6 +57,9 @@ func (b *builder) addProxied() {
 		in := b.proxiedInstance(r, p)
 		in.Definition.Address, r.Networks = host[0].at.IP.String(), b.networkNames()
 		r.NeedsProof = domains.NeedsProof(b.host.Domains, r.Host)
+		if b.host.ScansStopped {
+			r = r.Scanned()
+		}
 		b.out.Proxied = append(b.out.Proxied, Proxied{in, r})
 	}
 }

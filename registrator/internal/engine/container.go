@@ -24,6 +24,7 @@ type Container struct {
 	Aliases, Links []string // the names that Docker answers for it, and those that its links give to others
 	DNS, DNSSearch []string // its own, not the engine's
 
+	ScansStopped     bool // see proxylabels.ScansStopped
 	HasRestartPolicy bool
 	serviceLate      bool // the request for the task's service timed out, or got a server error
 

@@ -101,7 +101,7 @@ func toContainer(in *container.InspectResponse) (*Container, error) {
 		State: toState(in.State), stopSignal: in.Config.StopSignal, java: runsJava(in.Path, in.Config.Env),
 	}
 	c.Aliases, c.Links = dockerNames(in)
-	c.ProxyEnv = proxylabels.Variables(in.Config.Env)
+	c.ProxyEnv, c.ScansStopped = proxylabels.Variables(in.Config.Env), proxylabels.ScansStopped(in.Config.Env, in.Args)
 	if in.Config.StopTimeout != nil {
 		c.stopTimeout = *in.Config.StopTimeout
 	}

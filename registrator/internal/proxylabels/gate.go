@@ -31,7 +31,7 @@ type Container struct {
 }
 
 // Gate keeps the instance of one route critical until the proxy can serve it, and without its name until the proxy has
-// done so. It lasts as long as its container.
+// done so. It marks the instance when the proxy no longer does. It lasts as long as its container.
 type Gate struct {
 	proof
 	applied bool      // Apply has been called
@@ -59,8 +59,8 @@ func (g *Gate) Proxy() string { return g.proxy }
 // container's own checks.
 func (g *Gate) Apply(def berth.ServiceDefinition, r Route, c Container, listeners []Listener, now time.Time) berth.ServiceDefinition {
 	g.aim(r, r.targets(listeners, def.Address))
-	if !r.NeedsProof && (g.verdict.Proof != proxied.Served || g.replaced()) {
-		g.verdict = Verdict{}
+	if !r.NeedsProof {
+		g.waive()
 	}
 	proxy, scheme := g.locate(listeners)
 	failing := slices.ContainsFunc(def.Checks, func(c *berth.CheckDefinition) bool {
@@ -70,8 +70,7 @@ func (g *Gate) Apply(def berth.ServiceDefinition, r Route, c Container, listener
 	g.warmUp(c, proxy, proxy.Fault != "" || !routed && !passes(def.Checks), now)
 
 	ready := c.Running && (!failing || routed && c.Unhealthy)
-	unproven := r.NeedsProof && (g.verdict.Proof != proxied.Served || g.replaced())
-	g.wanted = ready && unproven && g.opens.IsZero()
+	g.plan(ready, proxy, now)
 	// A name that was taken without proof keeps working while its proxy is asked.
 	undecided := g.verdict.Proof == proxied.Pending || g.replaced() && g.verdict != Verdict{}
 
@@ -81,13 +80,37 @@ func (g *Gate) Apply(def berth.ServiceDefinition, r Route, c Container, listener
 	if routed {
 		def.Meta[proxied.MetaRouted] = "true"
 	}
-	if g.verdict.Proof != proxied.Served {
-		propose(&def, g.verdict)
+	if g.expiring {
+		def.Meta[proxied.MetaExpires] = g.verdict.Expires.UTC().Format(time.RFC3339)
 	}
+	mark(&def, g.verdict)
 	if !g.verdict.LeftAlone { // else no request depends on what berth takes for the proxy
 		def.Checks = slices.Concat(def.Checks, g.checks(&def, proxy, ready && undecided))
 	}
 	return def
+}
+
+// waive drops what only matters for a name that needs a proof.
+func (g *Gate) waive() {
+	if !g.proven() {
+		g.verdict = Verdict{}
+	}
+	g.verdict.Why, g.expiring = "", false
+}
+
+// plan decides whether trials are wanted. ready says that the container can take requests.
+func (g *Gate) plan(ready bool, proxy Listener, now time.Time) {
+	proxyDown := proxy.Fault != "" || (proxy.Container == "" && g.verdict.Target.ID != "")
+	g.wanted = ready && g.route.NeedsProof && g.opens.IsZero() && !(g.proven() && proxyDown) // its checks tell that
+	if !g.wanted {
+		g.failing = time.Time{}
+	}
+	switch asleep := g.route.Sleeps && !ready; {
+	case asleep && g.lapsed(): // one more request costs nothing when another has just woken it
+		g.retry = time.Time{}
+	case asleep && g.proven():
+		g.rest(now)
+	}
 }
 
 // passes reports whether the checks that follow from the container's state pass.
@@ -116,8 +139,8 @@ func (g *Gate) locate(listeners []Listener) (proxy Listener, scheme string) {
 func (g *Gate) End(trial Trial, v Verdict, now time.Time) {
 	proxyGone := g.proxy == "" && g.last.Container != ""
 	v.Starting = v.Starting || proxyGone
-	if g.learn(trial, v, now) && v.Target.Port != 0 { // a proxy that has served the name needs no warm-up
-		g.proxy, g.last, g.blocked = v.Target.Container, Listener{}, false
+	if g.learn(trial, v, now) && g.verdict.Target.Port != 0 { // a proxy that has served the name needs no warm-up
+		g.proxy, g.last, g.blocked = g.verdict.Target.Container, Listener{}, false
 	}
 }
 

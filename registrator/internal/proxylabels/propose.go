@@ -9,10 +9,13 @@ import (
 	"berth/internal/proxied"
 )
 
-// propose makes def the instance of a name that lacks its proof.
-func propose(def *berth.ServiceDefinition, v Verdict) {
-	def.Meta = withoutNames(def.Meta, func(entry string) bool { return entry == def.Name+"." })
-	def.Meta[proxied.MetaProof] = string(v.Proof)
+// mark puts a verdict into the metadata of def. Without a claim, the instance only proposes its name.
+func mark(def *berth.ServiceDefinition, v Verdict) {
+	def.Meta = maps.Clone(def.Meta)
+	if !v.Proof.Claims() {
+		def.Meta = withoutNames(def.Meta, func(entry string) bool { return entry == def.Name+"." })
+		def.Meta[proxied.MetaProof] = string(v.Proof)
+	}
 	if v.Why != "" {
 		def.Meta[proxied.MetaUnproven] = v.Why
 	}
@@ -42,10 +45,10 @@ func Reconcile(defs []berth.ServiceDefinition) {
 	taken := map[string]bool{}
 	for name, list := range byName {
 		verdict := verdictOn(list)
-		taken[name] = verdict.Proof == proxied.Served
+		taken[name] = verdict.Proof.Claims()
 		for _, def := range list {
 			if proxied.ProofOf(def.Meta).Beats(verdict.Proof) {
-				propose(def, verdict)
+				mark(def, verdict)
 			}
 		}
 	}

@@ -39,6 +39,7 @@ type Route struct {
 	Backend int      // the container's port; 0: its default
 
 	Wakes   bool     // the proxy keeps it while the container is stopped, so that a request can start that
+	Sleeps  bool     // the container is stopped when idle, so requests would keep it awake
 	proxies []string // that read From
 
 	// The caller of Read adds these.
@@ -71,7 +72,7 @@ func Read(labels, env map[string]string) (routes []Route, notes []string) {
 		}
 	}
 	for i := range routes {
-		routes[i].Paths = canonicalPaths(routes[i].Paths)
+		routes[i].Paths, routes[i].Sleeps = canonicalPaths(routes[i].Paths), routes[i].Wakes || sleeps(labels)
 	}
 	return routes, b.notes()
 }

@@ -50,17 +50,6 @@ func traefikRoutes(labels map[string]string, b *budget) (routes []Route) {
 	return routes
 }
 
-// Wakes reports whether Traefik keeps the routers of a container with these labels while it is stopped, as Sablier needs.
-func Wakes(labels map[string]string) bool {
-	for label, value := range labels {
-		if option, ok := strings.CutPrefix(label, "traefik.docker."); ok && strings.EqualFold(option, "allownonrunning") {
-			on, _ := strconv.ParseBool(value)
-			return on
-		}
-	}
-	return false
-}
-
 func (r *traefikRouter) set(label, option, value string) {
 	switch {
 	case option == "rule":

@@ -29,6 +29,9 @@ type Prober struct {
 
 // Prove tries the targets in their order, and returns the best result.
 func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.Verdict {
+	if trial.Quiet {
+		return p.shakeHands(ctx, trial)
+	}
 	v := proxylabels.Verdict{Proof: proxied.Unserved, LeftAlone: trial.LeftAlone}
 	var reasons []string
 	for _, target := range trial.Targets {
@@ -38,6 +41,7 @@ func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.
 		cert, err := p.serves(ctx, trial.Route, target)
 		inTransition := target.Fault != "" && target.Fault != "unhealthy"
 		v.Starting = v.Starting || inTransition || errors.Is(err, errBadGateway)
+		v.Unsure = v.Unsure || (target == trial.Proven && saysNothing(err))
 		if err == nil && v.Proof == proxied.Unserved {
 			v.Proof, v.Target = proxied.Partly, target
 		}
@@ -46,7 +50,7 @@ func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.
 		}
 		switch {
 		case target.Usual && err == nil:
-			return proxylabels.Verdict{Proof: proxied.Served, Target: target}
+			return served(target, cert)
 		case target.Usual:
 			reasons = append(reasons, target.HostPort()+" "+err.Error())
 		case v.Target == target:
@@ -60,6 +64,43 @@ func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.
 		}
 	}
 	return v
+}
+
+// shakeHands checks only the certificate of a proven name, which the application does not notice. Behind a route by SNI
+// it would.
+func (p Prober) shakeHands(ctx context.Context, trial proxylabels.Trial) proxylabels.Verdict {
+	target, name := trial.Proven, proxied.Sample(trial.Route.Host)
+	if !target.TLS || trial.Route.BySNI() {
+		return served(target, nil)
+	}
+	cert, err := visit{dial: p.Dial, target: target}.certificate(ctx, name)
+	if err == nil {
+		err = checkCertificate(cert, name)
+	}
+	if err != nil {
+		return proxylabels.Verdict{Proof: proxied.Unserved, Why: target.HostPort() + " " + err.Error(), Unsure: saysNothing(err)}
+	}
+	return served(target, cert)
+}
+
+// served returns the verdict for a target that serves the name. Without TLS, cert is nil.
+func served(target proxylabels.Target, cert *x509.Certificate) proxylabels.Verdict {
+	v := proxylabels.Verdict{Proof: proxied.Served, Target: target}
+	if cert == nil {
+		return v
+	}
+	lastTenth := cert.NotAfter.Add(-cert.NotAfter.Sub(cert.NotBefore) / 10)
+	if time.Until(lastTenth) < proxylabels.RecheckEvery {
+		v.Ages, v.Expires = lastTenth, cert.NotAfter
+	}
+	return v
+}
+
+// saysNothing reports whether a failure leaves open that clients are served: the proxy has turned only this host away, or
+// the port has a check of its own that tells.
+func saysNothing(err error) bool {
+	is := func(known error) bool { return errors.Is(err, known) }
+	return slices.ContainsFunc([]error{errForbidden, errTooMany, errClientCertificate, errForeign, errRefused}, is)
 }
 
 // maxReasons fit into a value of the metadata.
@@ -111,12 +152,19 @@ func samplePaths(paths []string) []string {
 }
 
 // refusals are the statuses below 500 that turn a client away. 401 is none: it asks for a login.
-var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMisdirectedRequest, http.StatusTooManyRequests}
+var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMisdirectedRequest}
 
 // judge returns nil if got is a response that only a route for the name explains.
 func (v visit) judge(ctx context.Context, got response) error {
-	if got.status == http.StatusBadGateway {
+	switch got.status {
+	case http.StatusBadGateway:
 		return errBadGateway
+	case http.StatusTooManyRequests:
+		return errTooMany
+	case http.StatusForbidden:
+		if other, err := v.unknown(ctx, "berth-unknown"); err == nil && other.status != got.status {
+			return errForbidden
+		}
 	}
 	if got.status >= http.StatusInternalServerError || slices.Contains(refusals, got.status) {
 		return fmt.Errorf("responds with %d", got.status)
@@ -127,8 +175,10 @@ func (v visit) judge(ctx context.Context, got response) error {
 	}
 	before, err := v.unknown(ctx, "berth-unknown")
 	switch {
-	case err != nil, before.status == http.StatusTooManyRequests:
+	case err != nil:
 		return doubt
+	case before.status == http.StatusTooManyRequests:
+		return fmt.Errorf("%w, and then %w", doubt, errTooMany)
 	case before.status == dropped && (got.status == http.StatusNotFound || got.blank):
 		return doubt // the proxy may have a certificate for the name, and no route
 	case before.status != got.status:

@@ -5,12 +5,14 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -33,6 +35,10 @@ var (
 	errTimeout     = errors.New("does not respond in time")
 	errBadGateway  = errors.New("responds with 502, so it does not reach the container")
 	errDropped     = errors.New("ends the connection without an HTTP response")
+	errForbidden   = errors.New("responds with 403") // and otherwise to an unknown name
+	errTooMany     = errors.New("responds with 429")
+
+	errClientCertificate = fmt.Errorf("%w to a client without a certificate", errDropped)
 )
 
 // DialOwn is a Prober.Dial that connects only to the addresses of this machine's interfaces.
@@ -91,19 +97,14 @@ func (v visit) unknown(ctx context.Context, label string) (response, error) {
 func (v visit) get(ctx context.Context, sni, host string) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	conn, err := v.dial(ctx, "tcp", v.target.HostPort())
-	switch {
-	case errors.Is(err, errForeign):
+	conn, err := v.connect(ctx)
+	if err != nil {
 		return response{}, err
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return response{}, errRefused
-	case err != nil:
-		return response{}, errUnreachable
 	}
 	defer func() { _ = conn.Close() }()
 	transport := &http.Transport{
-		DialContext:            func(context.Context, string, string) (net.Conn, error) { return conn, nil },
-		TLSClientConfig:        &tls.Config{ServerName: sni, InsecureSkipVerify: true}, // see checkCertificate
+		DialContext:            func(context.Context, string, string) (net.Conn, error) { return conn.Conn, nil },
+		TLSClientConfig:        conn.tlsConfig(sni),
 		DisableKeepAlives:      true,
 		MaxResponseHeaderBytes: maxHeader,
 	}
@@ -112,14 +113,66 @@ func (v visit) get(ctx context.Context, sni, host string) (response, error) {
 		Header: http.Header{"User-Agent": {"berth-proof"}, "Accept": {"text/html,*/*"}},
 	}
 	resp, err := transport.RoundTrip(req.WithContext(ctx))
-	switch {
-	case err == nil:
-		defer func() { _ = resp.Body.Close() }()
-		return read(resp, host), nil
-	case ctx.Err() != nil:
-		return response{}, errTimeout
+	if err != nil {
+		return response{}, conn.failure(ctx)
 	}
-	return response{}, errDropped
+	defer func() { _ = resp.Body.Close() }()
+	return read(resp, host), nil
+}
+
+// certificate returns the one that the target has for a name. It sends no request.
+func (v visit) certificate(ctx context.Context, name string) (*x509.Certificate, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	conn, err := v.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	client := tls.Client(conn, conn.tlsConfig(name))
+	if client.HandshakeContext(ctx) != nil {
+		return nil, conn.failure(ctx)
+	}
+	return client.ConnectionState().PeerCertificates[0], nil
+}
+
+// connection is one to a visit's target.
+type connection struct {
+	net.Conn
+	wantsCertificate atomic.Bool // the target has asked for the client's
+}
+
+func (v visit) connect(ctx context.Context) (*connection, error) {
+	conn, err := v.dial(ctx, "tcp", v.target.HostPort())
+	switch {
+	case errors.Is(err, errForeign):
+		return nil, errForeign
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return nil, errRefused
+	case err != nil:
+		return nil, errUnreachable
+	}
+	return &connection{Conn: conn}, nil
+}
+
+// tlsConfig accepts any certificate; see checkCertificate.
+func (c *connection) tlsConfig(sni string) *tls.Config {
+	none := func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		c.wantsCertificate.Store(true)
+		return new(tls.Certificate), nil
+	}
+	return &tls.Config{ServerName: sni, InsecureSkipVerify: true, GetClientCertificate: none}
+}
+
+// failure says why the connection has given no response.
+func (c *connection) failure(ctx context.Context) error {
+	switch {
+	case ctx.Err() != nil:
+		return errTimeout
+	case c.wantsCertificate.Load():
+		return errClientCertificate
+	}
+	return errDropped
 }
 
 func read(resp *http.Response, host string) response {

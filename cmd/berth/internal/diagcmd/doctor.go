@@ -22,7 +22,8 @@ import (
 var doctorSpecs = []cli.Spec{{
 	Name: "doctor", Synopsis: "List the cluster's problems and their remedies",
 	Help: "The exit status is 0 without problems, 2 with problems, and 1 if the agent cannot be\n" +
-		"reached. On the agent's host it includes the faults that `berth host doctor` finds.\n" +
+		"reached. The warnings route-lost and route-certificate leave it at 0.\n" +
+		"On the agent's host it includes the faults that `berth host doctor` finds.\n" +
 		"On a terminal, or with -verbose, it prints the command that dismisses each warning.",
 	New: func() cli.Action { return new(doctorCommand) },
 }}
@@ -99,8 +100,10 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		e.Errorf(incompleteList)
 	}
 	switch {
-	case len(all.problems) > 0:
+	case slices.ContainsFunc(all.problems, problems.Problem.FailsDoctor):
 		return exitProblems
+	case len(all.problems) > 0:
+		return 0
 	case all.partial && readsNoNode(e):
 		return e.Errorf("Error: the token may read no host, so this needs another.\n%s", client.TokenRemedy())
 	}

@@ -149,12 +149,16 @@ func leadsTo(r berth.Resolution, err error, entries []*berth.HealthEntry) string
 }
 
 func nameState(entries []*berth.HealthEntry, leftAlone bool) string {
+	assessed := (choice.Rules{}).Assess(entries)
 	asked := func(a choice.Assessment) bool { return !a.Pending }
+	broken := func(a choice.Assessment) bool { return a.Lapsed && a.Verdict == choice.Chosen }
 	switch {
-	case !slices.ContainsFunc((choice.Rules{}).Assess(entries), asked):
+	case !slices.ContainsFunc(assessed, asked):
 		return "waiting"
 	case leftAlone:
 		return "left alone"
+	case slices.ContainsFunc(assessed, broken):
+		return "broken"
 	case len(choice.Claiming(entries)) > 0:
 		return "taken"
 	}
