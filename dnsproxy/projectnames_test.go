@@ -25,7 +25,9 @@ func addressesFor(t *testing.T, s *Server, client, name string) string {
 	testutil.NoError(t, m.Unpack(s.answerTCP(t.Context(), from, query, s.inProcess)))
 	var found []string
 	for _, rr := range m.Answer {
-		found = append(found, rr.(*dns.A).A.String())
+		if a, ok := rr.(*dns.A); ok {
+			found = append(found, a.A.String())
+		}
 	}
 	if len(found) == 0 {
 		return dns.RcodeToString[m.Rcode]

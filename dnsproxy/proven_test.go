@@ -176,3 +176,17 @@ func TestProven_APathDoesNotKeepANameForEver(t *testing.T) {
 		}
 	})
 }
+
+func TestProven_ALapsedHostYieldsOnlyToOneThatPasses(t *testing.T) {
+	lapse := func(e *berth.HealthEntry) { e.Service.Meta[proxied.MetaUnproven] = "it responds with 404" }
+	lapsed := label(proxied.Served, lapse)
+	d := newProvenDomain(t, publicZone(t, wiki+". A 192.0.2.1"))
+	for _, other := range []func(*berth.HealthEntry){label(proxied.Served, unhealthy), label(proxied.Served, stillRouted), label(proxied.Partly)} {
+		d.run(wiki, lapsed, label(proxied.Served))
+		d.want(wiki, "A", "10.0.0.2")
+		d.run(wiki, lapsed, other)
+		d.want(wiki, "A", "10.0.0.1")
+	}
+	d.run(wiki, lapsed, lapsed)
+	testutil.Equal(t, addressesFor(t, d.Server, "127.0.0.1", wiki), "10.0.0.1 10.0.0.2")
+}
