@@ -187,15 +187,21 @@ func TestGiveWay_AWakingNameIsTriedAgain(t *testing.T) {
 	})
 }
 
+// The name goes back to its other address. Without one it stays, and the lapse makes that a problem.
 func TestGiveWay_AProofEndsWithANewProxyThatLacksTheRoute(t *testing.T) {
-	withProofs(t, func(h *proofHost) {
-		proxy := h.proxy("proxy", "0.0.0.0", "443")
-		h.app("wiki", wikiRule)
-		h.is(10*time.Minute, taken)
-		h.eng.Stop(proxy)
-		h.eng.Remove(proxy)
-		h.routes.Store(usualPort, "none")
-		h.proxy("proxy", "0.0.0.0", "443")
-		h.is(20*time.Second, "https://"+usualPort+" unserved")
-	})
+	for public, want := range map[bool]string{true: "https://" + usualPort + " unserved", false: lapsed} {
+		withProofs(t, func(h *proofHost) {
+			h.public.Store(public)
+			proxy := h.proxy("proxy", "0.0.0.0", "443")
+			h.app("wiki", wikiRule)
+			h.is(10*time.Minute, taken)
+			h.eng.Stop(proxy)
+			h.eng.Remove(proxy)
+			h.routes.Store(usualPort, "none")
+			h.proxy("proxy", "0.0.0.0", "443")
+			h.is(20*time.Second, want)
+			h.routes.Store(usualPort, "/")
+			h.is(time.Minute, taken)
+		})
+	}
 }

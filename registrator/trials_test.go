@@ -43,26 +43,34 @@ const (
 type proofHost struct {
 	*harness
 	dir      string
-	cert     tls.Certificate
-	routes   sync.Map // by address, the path that it serves of wikiName
-	requests atomic.Int64
+	cert     atomic.Pointer[tls.Certificate]
+	routes   sync.Map     // by address, the path that it serves of wikiName
+	requests atomic.Int64 // counts connections
+	visits   atomic.Int64 // counts the requests for wikiName
+	status   atomic.Int64 // if set, it is that of all responses
 
 	booting, public, noProof, noCatalog atomic.Bool
 }
 
 func withProofs(t *testing.T, test func(*proofHost)) {
-	public, key, err := ed25519.GenerateKey(nil)
-	testutil.NoError(t, err)
-	template := &x509.Certificate{DNSNames: []string{wikiName}, NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
-	testutil.NoError(t, err)
-	h := &proofHost{dir: t.TempDir(), cert: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}
+	h := &proofHost{dir: t.TempDir()}
 	h.routes.Store(usualPort, "/")
 	bubble(t, nil, h.configure, func(_ *testing.T, first *harness) {
 		h.harness = first
 		defer func() { h.end() }()
+		h.certify(90 * 24 * time.Hour)
 		test(h)
 	})
+}
+
+// certify gives the proxies a new certificate.
+func (h *proofHost) certify(life time.Duration) {
+	public, key, err := ed25519.GenerateKey(nil)
+	testutil.NoError(h.t, err)
+	template := &x509.Certificate{DNSNames: []string{wikiName}, NotBefore: time.Now(), NotAfter: time.Now().Add(life)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
+	testutil.NoError(h.t, err)
+	h.cert.Store(&tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key})
 }
 
 func (h *proofHost) configure(c *registrator.Config) {
@@ -85,11 +93,14 @@ func (h *proofHost) dial(_ context.Context, _, addr string) (net.Conn, error) {
 	client, server := net.Pipe()
 	go func() {
 		defer func() { _ = server.Close() }()
-		conn := tls.Server(server, &tls.Config{Certificates: []tls.Certificate{h.cert}})
+		conn := tls.Server(server, &tls.Config{Certificates: []tls.Certificate{*h.cert.Load()}})
 		status := http.StatusNotFound
 		r, err := http.ReadRequest(bufio.NewReader(conn))
 		if err == nil && strings.HasPrefix(r.Host, "hangs-") {
 			_, _ = io.Copy(io.Discard, conn)
+		}
+		if err == nil && r.Host == wikiName {
+			h.visits.Add(1)
 		}
 		if err == nil && r.Host == wikiName && r.URL.Path == path {
 			status = http.StatusOK
@@ -97,7 +108,7 @@ func (h *proofHost) dial(_ context.Context, _, addr string) (net.Conn, error) {
 				status = http.StatusBadGateway
 			}
 		}
-		_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d \r\nContent-Length: 0\r\n\r\n", status)
+		_, _ = fmt.Fprintf(conn, "HTTP/1.1 %d \r\nContent-Length: 0\r\n\r\n", cmp.Or(int(h.status.Load()), status))
 	}()
 	return client, nil
 }
@@ -151,7 +162,7 @@ func (h *proofHost) is(pause time.Duration, want string) {
 	testutil.Equal(h.t, e.Service.HasDNSName(wikiName+"."), !proxied.Proposes(def.Meta))
 }
 
-func TestProof_BacksOffAndEndsWithSuccess(t *testing.T) {
+func TestProof_BacksOffUntilItSucceeds(t *testing.T) {
 	withProofs(t, func(h *proofHost) {
 		h.routes.Store(usualPort, "none")
 		proxy, wiki := h.proxy("proxy", "0.0.0.0", "443"), h.app("wiki", wikiRule)
@@ -172,7 +183,8 @@ func TestProof_BacksOffAndEndsWithSuccess(t *testing.T) {
 		h.requests.Store(0)
 		h.eng.Stop(proxy)
 		h.is(time.Second, taken+", critical")
-		h.pass(time.Minute)
+		h.pass(2 * time.Hour)
+		testutil.Equal(h.t, h.requests.Load(), int64(0))
 		h.eng.Start(proxy)
 		h.is(time.Minute, taken)
 		h.noCatalog.Store(true)
@@ -180,7 +192,6 @@ func TestProof_BacksOffAndEndsWithSuccess(t *testing.T) {
 		h.is(0, taken)
 		h.noCatalog.Store(false)
 		h.is(time.Hour, taken)
-		testutil.Equal(h.t, h.requests.Load(), int64(0))
 	})
 }
 
@@ -319,9 +330,10 @@ func TestProof_OutlastsAShutdown(t *testing.T) {
 		h.restart(true)
 		h.eng.Start(wiki)
 		h.pass(time.Minute)
-		h.eng.Start(proxy)
-		h.is(time.Minute, taken)
 		testutil.Equal(h.t, h.requests.Load(), int64(0))
+		h.routes.Store(usualPort, "none") // so only the saved proof can give it the name
+		h.eng.Start(proxy)
+		h.is(20*time.Second, taken)
 	})
 }
 

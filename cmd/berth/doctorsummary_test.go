@@ -30,3 +30,13 @@ func TestDoctor_SumsUpAbsentHostsOnATerminal(t *testing.T) {
 	testutil.Equal(t, strings.Count(a.ask(t, "doctor").stdout, "CRITICAL"), 201)
 	testutil.Equal(t, strings.Count(onTerminal(t, "doctor -format json", agent), "host-silent"), 201)
 }
+
+func TestDoctor_AdviceAboutARouteDoesNotFailIt(t *testing.T) {
+	for kind, status := range map[problems.Kind]int{problems.KindRouteLost: 0, problems.KindRouteCertificate: 0, problems.KindRouteBroken: 2} {
+		body, err := json.Marshal([]problems.Problem{kind.New(problems.Problem{Node: "a", Service: "wiki.lan"})})
+		testutil.NoError(t, err)
+		got := newFakeAgent(t, map[string]string{"GET /v1/health/problems": string(body), "GET /v1/catalog/datacenters": `["dc1"]`}).ask(t, "doctor")
+		got.mustSay(t, status, "wiki.lan")
+		testutil.Equal(t, strings.Contains(got.stdout, "No problems"), false)
+	}
+}

@@ -1,7 +1,7 @@
 package proxylabels
 
 import (
-	"math/rand/v2"
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -170,7 +170,8 @@ func (p *proof) mayBeLoading(v Verdict, now time.Time) bool {
 
 // rest plans the next trial of a name that is served. One of the dates may bring it forward.
 func (p *proof) rest(now time.Time, dates ...time.Time) {
-	wait := RecheckEvery - rand.N(RecheckEvery/6)
+	spread := time.Duration(crc32.ChecksumIEEE([]byte(p.route.Host))) * time.Second
+	wait := RecheckEvery - spread%(RecheckEvery/6)
 	for _, date := range dates {
 		if date.After(now) {
 			wait = min(wait, date.Sub(now)+time.Second)

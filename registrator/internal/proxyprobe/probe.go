@@ -100,7 +100,7 @@ func served(target proxylabels.Target, cert *x509.Certificate) proxylabels.Verdi
 // the port has a check of its own that tells.
 func saysNothing(err error) bool {
 	is := func(known error) bool { return errors.Is(err, known) }
-	return slices.ContainsFunc([]error{errForbidden, errTooMany, errClientCertificate, errForeign, errRefused}, is)
+	return slices.ContainsFunc([]error{errTurnedAway, errClientCertificate, errForeign, errRefused}, is)
 }
 
 // maxReasons fit into a value of the metadata.
@@ -152,22 +152,17 @@ func samplePaths(paths []string) []string {
 }
 
 // refusals are the statuses below 500 that turn a client away. 401 is none: it asks for a login.
-var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMisdirectedRequest}
+var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMisdirectedRequest, http.StatusTooManyRequests}
 
 // judge returns nil if got is a response that only a route for the name explains.
 func (v visit) judge(ctx context.Context, got response) error {
-	switch got.status {
-	case http.StatusBadGateway:
+	switch {
+	case got.status == http.StatusBadGateway:
 		return errBadGateway
-	case http.StatusTooManyRequests:
-		return errTooMany
-	case http.StatusForbidden:
-		if other, err := v.unknown(ctx, "berth-unknown"); err == nil && other.status != got.status {
-			return errForbidden
-		}
-	}
-	if got.status >= http.StatusInternalServerError || slices.Contains(refusals, got.status) {
+	case got.status >= http.StatusInternalServerError:
 		return fmt.Errorf("responds with %d", got.status)
+	case slices.Contains(refusals, got.status):
+		return fmt.Errorf("%w %d", errTurnedAway, got.status)
 	}
 	doubt := fmt.Errorf("responds with %d, as it may to any unknown name", got.status)
 	if got.status == http.StatusNotFound && strings.HasPrefix(v.route.Host, "*") {
@@ -178,7 +173,7 @@ func (v visit) judge(ctx context.Context, got response) error {
 	case err != nil:
 		return doubt
 	case before.status == http.StatusTooManyRequests:
-		return fmt.Errorf("%w, and then %w", doubt, errTooMany)
+		return fmt.Errorf("%w, and then %w %d", doubt, errTurnedAway, before.status)
 	case before.status == dropped && (got.status == http.StatusNotFound || got.blank):
 		return doubt // the proxy may have a certificate for the name, and no route
 	case before.status != got.status:

@@ -3,6 +3,7 @@ package proxyprobe
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -142,4 +143,20 @@ func TestDialOwn_RefusesOtherHosts(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestProve_AProxyThatWantsAClientCertificateSaysNothing(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		server := httptest.NewUnstartedServer(reply(200, "wiki"))
+		server.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert, MaxVersion: version}
+		server.StartTLS()
+		t.Cleanup(server.Close)
+		guarded := proxylabels.Target{Address: "127.0.0.1", Port: server.Listener.Addr().(*net.TCPAddr).Port, TLS: true, Usual: true}
+		for target, unsure := range map[proxylabels.Target]bool{guarded: true, proxy(t, "", nil, hangUp): false} {
+			v := prober.Prove(t.Context(), proxylabels.Trial{Route: proxylabels.Route{Host: wiki}, Targets: []proxylabels.Target{target}, Proven: target})
+			if v.Proof != proxied.Unserved || v.Unsure != unsure {
+				t.Errorf("TLS %x: got %+v, want Unsure to be %v", version, v, unsure)
+			}
+		}
+	}
 }

@@ -35,8 +35,7 @@ var (
 	errTimeout     = errors.New("does not respond in time")
 	errBadGateway  = errors.New("responds with 502, so it does not reach the container")
 	errDropped     = errors.New("ends the connection without an HTTP response")
-	errForbidden   = errors.New("responds with 403") // and otherwise to an unknown name
-	errTooMany     = errors.New("responds with 429")
+	errTurnedAway  = errors.New("responds with") // one of the refusals
 
 	errClientCertificate = fmt.Errorf("%w to a client without a certificate", errDropped)
 )
