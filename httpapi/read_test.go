@@ -224,8 +224,10 @@ func TestRead_NearLeavesOutAnAddressOfThisHostsBridges(t *testing.T) {
 // With near=_agent a container gets the addresses that it can reach, and others get published ones.
 func TestRead_NearGivesReachableAddresses(t *testing.T) {
 	h := newHarness(t, func(c *httpapi.Config) {
-		c.Networks = func(ip netip.Addr) string {
-			return map[string]string{"172.18.0.9": "front", "172.19.0.9": "back"}[ip.String()]
+		var awaited netip.Addr // each container has only just started
+		c.AwaitContainer = func(ip netip.Addr) { awaited = ip }
+		c.Networks = func(netip.Addr) string {
+			return map[string]string{"172.18.0.9": "front", "172.19.0.9": "back"}[awaited.String()]
 		}
 	})
 	for id, tagged := range map[string]string{

@@ -56,7 +56,7 @@ func TestLapse_EachOccasionFindsABrokenRoute(t *testing.T) {
 			h.is(40*time.Second, lapsed)
 			h.restart(false)
 			h.is(0, lapsed)
-			h.is(time.Hour, lapsed)
+			h.is(10*time.Minute, lapsed)
 			h.routes.Store(usualPort, "/")
 			h.is(time.Minute, taken)
 		})
@@ -65,10 +65,8 @@ func TestLapse_EachOccasionFindsABrokenRoute(t *testing.T) {
 
 func TestLapse_AServedNameIsAskedForAboutOnceAnHour(t *testing.T) {
 	withProven(t, nil, func(h *proofHost, _, _ string) {
-		h.is(10*time.Hour, taken)
-		if n := h.visits.Load(); n < 10 || n > 12 {
-			h.t.Errorf("%d requests in 10 hours", n)
-		}
+		h.is(3*time.Hour, taken)
+		testutil.Equal(h.t, h.visits.Load(), int64(3))
 	})
 }
 
@@ -95,7 +93,8 @@ func TestLapse_NotIfOnlyTheHostIsTurnedAway(t *testing.T) {
 	} {
 		withProven(t, nil, func(h *proofHost, _, _ string) {
 			h.status.Store(int64(status))
-			h.is(3*time.Hour, want)
+			h.reg.Refresh()
+			h.is(5*time.Minute, want)
 		})
 	}
 }
@@ -113,11 +112,11 @@ func TestLapse_APortThatOpensLateIsStillAskedFor(t *testing.T) {
 func TestLapse_EndsWithoutTheNeedForAProof(t *testing.T) {
 	withProven(t, nil, func(h *proofHost, _, _ string) {
 		h.routes.Store(usualPort, "none")
-		h.is(2*time.Hour, lapsed)
+		h.is(time.Hour, lapsed)
 		h.noProof.Store(true)
 		h.is(10*time.Second, taken)
 		h.requests.Store(0)
-		h.is(2*time.Hour, taken)
+		h.is(time.Hour, taken)
 		testutil.Equal(h.t, h.requests.Load(), int64(0))
 	})
 }
@@ -163,13 +162,13 @@ func TestLapse_AnApplicationThatCanSleepGetsNoRequest(t *testing.T) {
 		withProven(t, []string{label}, func(h *proofHost, proxy, wiki string) {
 			h.restartContainer(proxy)
 			h.reg.Refresh()
-			h.is(5*time.Hour, taken)
+			h.is(time.Hour, taken)
 			h.eng.Stop(wiki)
 			h.restartContainer(proxy)
-			h.pass(5 * time.Hour)
+			h.pass(time.Hour)
 			h.eng.Start(wiki)
 			h.restart(false)
-			h.is(time.Hour, taken)
+			h.is(time.Minute, taken)
 			testutil.Equal(h.t, h.visits.Load(), int64(0))
 		})
 	}
@@ -196,7 +195,7 @@ func TestRouted_ACaddyThatScansStoppedContainers(t *testing.T) {
 		h.restart(true)
 		h.is(time.Minute, taken+", held")
 		h.eng.Start(wiki)
-		h.is(2*time.Hour, taken)
+		h.is(time.Hour, taken)
 		testutil.Equal(h.t, h.visits.Load(), int64(0))
 
 		h.eng.Stop(wiki)
