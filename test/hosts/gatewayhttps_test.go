@@ -135,9 +135,13 @@ func renewUnderLoad(l *lab.Lab, caller, gateway *lab.Host, renew string) {
 
 // shareCertificate writes a self-signed FILE.crt and its FILE.key into the shared directory.
 func shareCertificate(l *lab.Lab, file, name string, left time.Duration) {
+	shareAgedCertificate(l, file, name, 2*time.Hour, left) // one with an hour left is not yet in the last tenth of its life
+}
+
+func shareAgedCertificate(l *lab.Lab, file, name string, age, left time.Duration) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	testutil.NoError(l.T, err)
-	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().Add(left)}
+	template := &x509.Certificate{DNSNames: []string{name}, NotBefore: time.Now().Add(-age), NotAfter: time.Now().Add(left)}
 	template.Subject.CommonName = name
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	testutil.NoError(l.T, err)
