@@ -28,12 +28,13 @@ func main() {
 	health := flag.String("health", "", "answer 503 on /health while this file exists")
 	away := flag.String("away", "", "where /away redirects to")
 	delay := flag.Duration("delay", 0, "listen only after this long")
+	timeout := flag.Duration("timeout", 2*time.Second, "for -check and -get")
 	flag.Parse()
 	if *check != "" {
-		os.Exit(ask(*check, io.Discard))
+		os.Exit(ask(*check, *timeout, io.Discard))
 	}
 	if *get != "" {
-		os.Exit(ask(*get, os.Stdout))
+		os.Exit(ask(*get, *timeout, os.Stdout))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT)
 	defer stop()
@@ -71,8 +72,8 @@ func main() {
 	}
 }
 
-func ask(url string, body io.Writer) int {
-	client := http.Client{Timeout: 2 * time.Second}
+func ask(url string, timeout time.Duration, body io.Writer) int {
+	client := http.Client{Timeout: timeout}
 	r, err := client.Get(url)
 	if err != nil {
 		fmt.Println(err)
