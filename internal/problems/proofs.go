@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"berth"
 	"berth/internal/choice"
@@ -63,11 +64,12 @@ func (s *service) proofTrouble(in placed) (_ Kind, why string) {
 	case !lapsed && in.Meta[proxied.MetaExpires] == "":
 		return "", ""
 	case !lapsed:
-		return KindRouteCertificate, "it is in the last tenth of its life, which ends at " + excerpt(in.Meta[proxied.MetaExpires])
+		end, _ := time.Parse(time.RFC3339, in.Meta[proxied.MetaExpires]) // only agents set it
+		return KindRouteCertificate, "the certificate expires on " + end.Format("2006-01-02 at 15:04 MST") + ", and is in the last tenth of its life"
 	case proxied.ServesAPart(&berth.HealthEntry{Service: in.ServiceInstance}): // the name may lead to an upstream's address
 		return KindRouteLost, excerpt(in.Meta[proxied.MetaUnproven])
 	case slices.ContainsFunc(s.instances, passes):
-		return KindRouteLost, excerpt(in.Meta[proxied.MetaUnproven]) + ", so the name leads to other hosts"
+		return KindRouteLost, excerpt(in.Meta[proxied.MetaUnproven]) + ". The name leads to other hosts"
 	}
-	return KindRouteBroken, excerpt(in.Meta[proxied.MetaUnproven]) + ", and no other host serves the name"
+	return KindRouteBroken, excerpt(in.Meta[proxied.MetaUnproven]) + ". No other host serves the name"
 }

@@ -138,6 +138,7 @@ func TestDomain_RouteBreaks(t *testing.T) {
 	r.hasProblems(2, "route-broken@"+a.Name, "route-broken@"+b.Name)
 	r.leadsTo(a, b)
 	r.shows(a, "berth domain list", routedName+" .*broken")
+	a.Refuses("berth wait -timeout 1s app", "its proxy no longer serves")
 	hook.await("opened route-broken " + a.Name)
 
 	t.Log("one host serves it again")
@@ -146,6 +147,7 @@ func TestDomain_RouteBreaks(t *testing.T) {
 	r.leadsTo(b)
 	r.arrivesAt(b)
 	r.shows(a, "berth doctor", "WARNING.* "+a.Name+" no longer serves "+routedName+" .*404")
+	r.shows(a, "berth explain "+routedName, `Leads to: \S+ on `+b.Name+" ")
 	b.Refuses("berth drain -node "+b.Name+" "+routedName, "whose proxy")
 
 	t.Log("both do")

@@ -28,13 +28,13 @@ type hostTrace struct {
 	Behind    []string `json:",omitempty"` // the services to which Service passes requests on
 	Missing   []string `json:",omitempty"` // what a request still needs
 
-	leadsTo []string // the Instances that are not drained, or the records that DNS gives instead
+	leadsTo []string // the Instances that are neither drained nor outdone in their proof, or the records that DNS gives instead
 }
 
 func (m *nameMatch) newHostTrace(host, matches, service string, entries []*berth.HealthEntry) *hostTrace {
 	t := &hostTrace{Name: host, Matches: matches, Service: service, Instances: cli.OrEmpty(plain.Each(entries, inventory.Place))}
-	for _, x := range entries {
-		if !slices.ContainsFunc(x.Checks, choice.IsDrain) {
+	for i, a := range (choice.Rules{}).Assess(entries) {
+		if x := entries[i]; a.Verdict != choice.Unproven && !slices.ContainsFunc(x.Checks, choice.IsDrain) {
 			t.leadsTo = append(t.leadsTo, inventory.Shown(m.e, x))
 		}
 	}

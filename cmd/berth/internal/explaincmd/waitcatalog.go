@@ -270,7 +270,7 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 		return nil, nil // DNS gives it only to the overlay's containers, and this command asks as the host
 	}
 	service := x.Service.Name
-	if a.Outdone {
+	if a.Outdone && !a.Lapsed {
 		return []string{"its proxy has not served " + service + ": " + a.Unproven}, nil
 	}
 	if a.Verdict == choice.FewerPaths {
@@ -285,6 +285,8 @@ func (l *catalogLook) faults(x *berth.HealthEntry) (faults []string, err error) 
 			r.Name, r.Status, plain.Operand(service))}, nil
 	}
 	switch why := inventory.WhyLeftAlone(l.e, r, service, l.services[service], l.failovers); {
+	case why == "" && a.Lapsed:
+		return []string{"its proxy no longer serves " + service + ": " + a.Unproven}, nil
 	case why != "" && a.Unproven != "":
 		l.leftAlone = append(l.leftAlone, service)
 		l.notes = append(l.notes, service+" is left alone, and resolves as it did without its label: "+a.Unproven)
