@@ -157,6 +157,18 @@ func TestLapse_ACertificateWarnsAndExpires(t *testing.T) {
 	}
 }
 
+func TestLapse_NoWarningOutlastsItsContainersRun(t *testing.T) {
+	withProven(t, []string{wakeLabel}, func(h *proofHost, _, wiki string) {
+		h.certify(10 * time.Minute)
+		h.reg.Refresh()
+		h.is(550*time.Second, taken)
+		testutil.Equal(h.t, h.expires() != "", true)
+		h.eng.Stop(wiki)
+		h.is(time.Minute, taken+", held")
+		testutil.Equal(h.t, h.expires(), "")
+	})
+}
+
 func TestLapse_AnApplicationThatCanSleepGetsNoRequest(t *testing.T) {
 	for _, label := range []string{wakeLabel, "sablier.enable=true", "lazytainer.group=g"} {
 		withProven(t, []string{label}, func(h *proofHost, proxy, wiki string) {

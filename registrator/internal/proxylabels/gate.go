@@ -80,7 +80,7 @@ func (g *Gate) Apply(def berth.ServiceDefinition, r Route, c Container, listener
 	if routed {
 		def.Meta[proxied.MetaRouted] = "true"
 	}
-	if g.expiring {
+	if g.expiring && c.Running { // no trial would notice a renewal while the container is stopped
 		def.Meta[proxied.MetaExpires] = g.verdict.Expires.UTC().Format(time.RFC3339)
 	}
 	mark(&def, g.verdict)
