@@ -2,6 +2,7 @@ package registrator
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 	"berth/registrator/internal/newcomers"
 )
 
-// searchTimeout is half of the time that Docker's resolver gives an upstream.
-const searchTimeout = 2 * time.Second
+// searchTimeout is less than the 2 s after which some resolvers give up.
+const searchTimeout = 1500 * time.Millisecond
 
 // GuessNetwork is for an address of which Networks knows nothing. It returns the ID of the bridge network that the
 // address is in, or "". unsure reports that AwaitContainer may find out more. It never waits.
@@ -21,7 +22,7 @@ func (r *Registrator) GuessNetwork(ip netip.Addr) (network string, unsure bool) 
 	return r.newcomers.Guess(ip.Unmap())
 }
 
-// AwaitContainer waits for the inspect of a container that has just started with this address, for 2 s at most. It
+// AwaitContainer waits for the inspect of a container that has just started with this address, for 1.5 s at most. It
 // returns at once if Networks knows the address, or if no container can have it.
 func (r *Registrator) AwaitContainer(ip netip.Addr) {
 	if r != nil && r.Networks(ip) == "" {
@@ -38,23 +39,23 @@ func (r *Registrator) search(ip netip.Addr) newcomers.Result {
 		var eng *engine.Client
 		var lost error
 		r.locked(func() { eng, lost = r.state.eng, r.state.lostErr })
+		connecting := lost == nil && time.Since(r.created) < searchTimeout // at boot, it takes far longer
 		switch {
 		case r.Networks(ip) != "":
 			return newcomers.Found
-		case lost != nil:
+		case eng == nil && !connecting:
 			return newcomers.Unanswered
 		case eng != nil && !asked:
 			asked = true
 			r.networksStale.Store(true)
 			r.news.fire()
 			id, err := eng.ContainerAt(ctx, ip)
-			if err != nil {
-				continue // the event may still come in time
-			}
-			if id == "" {
+			if errors.Is(err, engine.ErrGone) {
 				return newcomers.Absent
 			}
-			r.dirty.add(id, change{fast: true, inspect: true, evenUnknown: true}, time.Now())
+			if id != "" { // else the event may still come in time
+				r.dirty.add(id, change{fast: true, inspect: true, evenUnknown: true}, time.Now())
+			}
 		}
 		select {
 		case <-news:

@@ -73,7 +73,7 @@ func TestNewcomer_WaitsOnceForAnEngineThatHangs(t *testing.T) {
 	withBridge(t, func(t *testing.T, h *harness) {
 		release := h.eng.HangInspect("")
 		h.runUnannounced("db")
-		testutil.Equal(t, h.meet(newAddress), `guessed "app", unsure false, after 2s`)
+		testutil.Equal(t, h.meet(newAddress), `guessed "app", unsure false, after 1.5s`)
 		testutil.Equal(t, h.meet(newAddress), `guessed "app", unsure false, after 0s`)
 		release()
 		h.pass(time.Millisecond)
@@ -86,5 +86,24 @@ func TestNewcomer_DoesNotWaitForAnEngineThatIsDown(t *testing.T) {
 		h.eng.Down()
 		h.pass(time.Second)
 		testutil.Equal(t, h.meet(newAddress), `guessed "app", unsure false, after 0s`)
+	})
+}
+
+func TestNewcomer_AStepOfBuildKitDoesNotWait(t *testing.T) {
+	withBridge(t, func(t *testing.T, h *harness) {
+		h.eng.SetResponse("/networks/app", `{"Id": "app", "Containers": {"sandbox": {"IPv4Address": "172.20.0.2/16"}}}`)
+		testutil.Equal(t, h.meet(newAddress), `guessed "", unsure false, after 0s`)
+	})
+}
+
+// At boot, the engine accepts connections, and responds only when it has started all containers.
+func TestNewcomer_WaitsForAConnectionOnlyAtTheAgentsStart(t *testing.T) {
+	withBridge(t, func(t *testing.T, h *harness) {
+		defer h.eng.HangList()()
+		h.end()
+		h = startHarness(t, h.eng, nil)
+		defer h.end()
+		testutil.Equal(t, h.meet(newAddress), `guessed "app", unsure false, after 1.5s`)
+		testutil.Equal(t, h.meet(newAddress.Next()), `guessed "app", unsure false, after 0s`)
 	})
 }

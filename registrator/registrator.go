@@ -35,6 +35,7 @@ type Registrator struct {
 	trials  sync.WaitGroup // goroutines of runTrial
 
 	newcomers newcomers.Tracker
+	created   time.Time
 
 	checked <-chan struct{} // from Checker.WatchEntries while an ID is contested; belongs to the loop
 
@@ -96,7 +97,7 @@ func New(cfg Config) (*Registrator, error) {
 	templates := cfg.Tags != "" || cfg.AllowTagTemplates
 	connector := engine.Connector{Options: cfg.engineOptions(), Clock: sh.clock, Self: cfg.Container, Detail: templates}
 	r := &Registrator{shared: sh, watcher: watcher{shared: sh, inbox: make(chan any), connector: connector},
-		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh)}
+		results: make(chan result, inspectWorkers), refresh: newTrigger(), prober: prober, state: newState(sh), created: time.Now()}
 	r.newcomers.Bridges, r.newcomers.Search = r.Bridges, r.search
 	return r, nil
 }

@@ -134,13 +134,18 @@ func TestFirstRequest(t *testing.T) {
 		testutil.Equal(t, h.Sh("ip netns exec step "+addressOf("web.service.consul")), h.IP)
 	}
 
+	t.Log("a step of BuildKit, which the network lists like a container")
+	h.Sh(`mkdir build; port=$(docker port web 8080 | sed -n '1s/.*://p')
+		printf 'FROM berth-webapp\nRUN ["/webapp", "-timeout", "1s", "-get", "http://web.service.consul:%s"]' $port >build/Dockerfile`)
+	h.Await("DOCKER_BUILDKIT=1 docker build --no-cache build") // each try would time out if it had to wait
+
 	t.Log("an engine that does not respond")
 	other.Sh("echo nameserver " + h.IP + " >/etc/resolv.conf")
 	lookUpWhileHeld(t, h, other)
 	h.Await(lab.Healthy)
 }
 
-// lookUpWhileHeld checks who waits for an engine that hangs. The agent waits for 2 s, and would do so in each round,
+// lookUpWhileHeld checks who waits for an engine that hangs. The agent waits for 1.5 s, and would do so in each round,
 // because each has a new container. So only the fastest round counts, which a busy machine hardly changes.
 func lookUpWhileHeld(t *testing.T, h, other *lab.Host) {
 	const timed, inNewClient = "sh /shared/timed ", "docker run --rm --network app -v /usr:/usr:ro -v /shared:/shared:ro glibc "

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -73,21 +74,23 @@ func toBridge(pool network.IPAMConfig) (b berth.Bridge, ok bool) {
 	return b, true
 }
 
-// ContainerAt returns the ID of the container that has an address in a bridge network, or "". The network lists a
-// container before its program starts, which is earlier than the list of containers does.
+// ContainerAt returns the ID of the container that has an address in a bridge network, or ErrGone. The network lists a
+// container before its program starts, which is earlier than the list of containers does. If only the inspect fails, the
+// ID comes with its error.
 func (e *Client) ContainerAt(ctx context.Context, ip netip.Addr) (string, error) {
 	bridges, _, err := e.ListBridges(ctx)
 	i := slices.IndexFunc(bridges, func(b berth.Bridge) bool { return b.Subnet.Contains(ip) })
 	if i < 0 {
-		return "", err
+		return "", cmp.Or(err, ErrGone)
 	}
 	in, err := e.cli.NetworkInspect(ctx, bridges[i].ID, network.InspectOptions{})
 	for id, endpoint := range in.Containers {
 		for _, text := range []string{endpoint.IPv4Address, endpoint.IPv6Address} {
 			if own, _ := netip.ParsePrefix(text); own.Addr() == ip {
-				return id, nil
+				_, err := e.Inspect(ctx, id) // the network also lists the sandboxes of BuildKit and Swarm
+				return id, err
 			}
 		}
 	}
-	return "", err
+	return "", cmp.Or(err, ErrGone)
 }
