@@ -99,6 +99,31 @@ func TestLapse_NotIfOnlyTheHostIsTurnedAway(t *testing.T) {
 	}
 }
 
+func TestLapse_NotWhileTheApplicationStarts(t *testing.T) {
+	withProven(t, nil, func(h *proofHost, _, wiki string) {
+		h.own.Store(http.StatusServiceUnavailable)
+		h.restartContainer(wiki)
+		h.is(3*time.Minute, taken)
+		h.is(2*time.Minute, lapsed)
+
+		h.own.Store(0)
+		h.is(time.Minute, taken)
+		h.status.Store(http.StatusServiceUnavailable) // as nginx-proxy responds to an unknown name
+		h.restartContainer(wiki)
+		h.is(40*time.Second, lapsed)
+	})
+}
+
+func TestLapse_ForAProxyThatHangsButNotForASlowPage(t *testing.T) {
+	for names, want := range map[string]string{wikiName: taken, "": lapsed} {
+		withProven(t, nil, func(h *proofHost, _, _ string) {
+			h.hangs.Store(names)
+			h.reg.Refresh()
+			h.is(2*time.Minute, want)
+		})
+	}
+}
+
 func TestLapse_APortThatOpensLateIsStillAskedFor(t *testing.T) {
 	withProven(t, nil, func(h *proofHost, proxy, _ string) {
 		h.routes.Clear()

@@ -48,6 +48,8 @@ type proofHost struct {
 	requests atomic.Int64 // counts connections
 	visits   atomic.Int64 // counts the requests for wikiName
 	status   atomic.Int64 // if set, it is that of all responses
+	own      atomic.Int64 // if set, it is the application's status
+	hangs    atomic.Value // the beginning of the names that get no response, beside hangs-
 
 	booting, public, noProof, noCatalog atomic.Bool
 }
@@ -96,14 +98,15 @@ func (h *proofHost) dial(_ context.Context, _, addr string) (net.Conn, error) {
 		conn := tls.Server(server, &tls.Config{Certificates: []tls.Certificate{*h.cert.Load()}})
 		status := http.StatusNotFound
 		r, err := http.ReadRequest(bufio.NewReader(conn))
-		if err == nil && strings.HasPrefix(r.Host, "hangs-") {
+		hangs, more := h.hangs.Load().(string)
+		if err == nil && (strings.HasPrefix(r.Host, "hangs-") || (more && strings.HasPrefix(r.Host, hangs))) {
 			_, _ = io.Copy(io.Discard, conn)
 		}
 		if err == nil && r.Host == wikiName {
 			h.visits.Add(1)
 		}
 		if err == nil && r.Host == wikiName && r.URL.Path == path {
-			status = http.StatusOK
+			status = cmp.Or(int(h.own.Load()), http.StatusOK)
 			if h.booting.Load() {
 				status = http.StatusBadGateway
 			}

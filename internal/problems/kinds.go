@@ -132,8 +132,8 @@ var (
 		openWhile: "a [notification](../operations.md#notifications) cannot be delivered"})
 )
 
-const routeRemedy = "Repair the proxy's route or certificate. The host asks again when the proxy has started, and else within " +
-	"a minute. `berth domain list` shows all such names."
+const routeRemedy = "Repair the proxy's route or certificate, or the application if the status is its own. The host asks " +
+	"again within a minute. `berth domain list` shows all such names."
 
 // The kinds of services and containers.
 var (

@@ -42,7 +42,7 @@ func (c *catalog) proofProblems() (list []Problem) {
 				if reasons[at] == nil {
 					reasons[at] = map[string]string{}
 				}
-				reasons[at][s.Name] = cmp.Or(reasons[at][s.Name], why)
+				reasons[at][s.Name] = cmp.Or(reasons[at][s.Name], "for "+excerpt(cmp.Or(in.ContainerName(), in.ID))+", "+why)
 			}
 		}
 	}

@@ -34,14 +34,14 @@ func TestEvaluate_Proofs(t *testing.T) {
 	}{
 		"served":       {[]change{route(0, "w.lan")}, nil},
 		"never proven": {[]change{route(0, "w.lan", proxied.MetaProof, "unserved", proxied.MetaUnproven, "it sends 403")}, nil},
-		"one host":     {[]change{lapsed(0, "w.lan"), route(1, "w.lan")}, []string{"route-lost false: The proxy on a no longer serves w.lan: it sends 404. The name leads"}},
-		"all hosts":    {[]change{lapsed(0, "w.lan"), lapsed(1, "w.lan")}, []string{broken + ": it sends 404. No other", "route-broken true: The proxy on b"}},
-		"many names":   {[]change{lapsed(0, "w.lan"), lapsed(0, "x.lan"), lapsed(0, "y.lan")}, []string{broken + " and 2 more: it"}},
+		"one host":     {[]change{lapsed(0, "w.lan"), route(1, "w.lan")}, []string{"route-lost false: The proxy on a no longer serves w.lan: for w.lan, it sends 404. The name leads"}},
+		"all hosts":    {[]change{lapsed(0, "w.lan"), lapsed(1, "w.lan")}, []string{broken + ": for w.lan, it sends 404. No other", "route-broken true: The proxy on b"}},
+		"many names":   {[]change{lapsed(0, "w.lan"), lapsed(0, "x.lan"), lapsed(0, "y.lan")}, []string{broken + " and 2 more: for w.lan, it"}},
 		"drained":      {[]change{lapsed(0, "w.lan"), route(1, "w.lan"), drained(0)}, nil},
 		"the other is": {[]change{lapsed(0, "w.lan"), route(1, "w.lan"), drained(1)}, []string{broken}},
 		"a wildcard":   {[]change{lapsed(0, "*.w.lan")}, []string{"route-lost false"}},
 		"certificate": {[]change{route(0, "w.lan", proxied.MetaExpires, "2027-02-01T00:00:00Z")}, []string{
-			"route-certificate false: The proxy on a will soon lack a certificate for w.lan: the certificate expires on 2027-02-01 at 00:00 UTC"}},
+			"route-certificate false: The proxy on a will soon lack a certificate for w.lan: for w.lan, the certificate expires on 2027-02-01 at 00:00 UTC"}},
 	} {
 		f := cluster()
 		for _, apply := range c.changes {

@@ -135,7 +135,7 @@ func (p *proof) learn(trial Trial, v Verdict, now time.Time) bool {
 	case v.Unsure:
 		p.verdict.Target = trial.Proven
 	default:
-		p.verdict = Verdict{Proof: proxied.Served, Target: trial.Proven, Why: "it was served, but now " + v.Why}
+		p.verdict = Verdict{Proof: proxied.Served, Target: trial.Proven, Why: "the route has worked, but now " + v.Why}
 	}
 	p.tried, p.failing = trial.Targets, time.Time{}
 	p.expiring = !p.verdict.Ages.IsZero() && !now.Before(p.verdict.Ages)

@@ -41,7 +41,9 @@ func (p Prober) Prove(ctx context.Context, trial proxylabels.Trial) proxylabels.
 		cert, err := p.serves(ctx, trial.Route, target)
 		inTransition := target.Fault != "" && target.Fault != "unhealthy"
 		v.Starting = v.Starting || inTransition || errors.Is(err, errBadGateway)
-		v.Unsure = v.Unsure || (target == trial.Proven && saysNothing(err))
+		if target == trial.Proven {
+			v.Unsure, v.Starting = saysNothing(err), v.Starting || errors.Is(err, errFailing)
+		}
 		if err == nil && v.Proof == proxied.Unserved {
 			v.Proof, v.Target = proxied.Partly, target
 		}
@@ -96,11 +98,11 @@ func served(target proxylabels.Target, cert *x509.Certificate) proxylabels.Verdi
 	return v
 }
 
-// saysNothing reports whether a failure leaves open that clients are served: the proxy has turned only this host away, or
-// the port has a check of its own that tells.
+// saysNothing reports whether a failure leaves open that clients are served: the proxy has turned only this host away,
+// the page is slow, or the port has a check of its own that tells.
 func saysNothing(err error) bool {
 	is := func(known error) bool { return errors.Is(err, known) }
-	return slices.ContainsFunc([]error{errTurnedAway, errClientCertificate, errForeign, errRefused}, is)
+	return slices.ContainsFunc([]error{errTurnedAway, errSlow, errClientCertificate, errForeign, errRefused}, is)
 }
 
 // maxReasons fit into a value of the metadata.
@@ -126,6 +128,9 @@ func (p Prober) serves(ctx context.Context, r proxylabels.Route, target proxylab
 	for _, path := range samplePaths(r.Paths) {
 		v := visit{dial: p.Dial, target: target, route: r, path: path}
 		got, err := v.known(ctx)
+		if errors.Is(err, errTimeout) && v.routes(ctx, got) {
+			return nil, errSlow
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -154,11 +159,19 @@ func samplePaths(paths []string) []string {
 // refusals are the statuses below 500 that turn a client away. 401 is none: it asks for a login.
 var refusals = []int{http.StatusBadRequest, http.StatusForbidden, http.StatusMisdirectedRequest, http.StatusTooManyRequests}
 
+// routes reports whether the proxy deals with an unknown name in time, and not as it did in got.
+func (v visit) routes(ctx context.Context, got response) bool {
+	other, err := v.unknown(ctx, "berth-unknown")
+	return err == nil && (other.status != got.status || other.features != got.features || other.status == dropped)
+}
+
 // judge returns nil if got is a response that only a route for the name explains.
 func (v visit) judge(ctx context.Context, got response) error {
 	switch {
 	case got.status == http.StatusBadGateway:
 		return errBadGateway
+	case got.status >= http.StatusInternalServerError && v.routes(ctx, got):
+		return fmt.Errorf("%w %d", errFailing, got.status)
 	case got.status >= http.StatusInternalServerError:
 		return fmt.Errorf("responds with %d", got.status)
 	case slices.Contains(refusals, got.status):

@@ -37,6 +37,10 @@ var (
 	errDropped     = errors.New("ends the connection without an HTTP response")
 	errTurnedAway  = errors.New("responds with") // one of the refusals
 
+	// With these two, the proxy treats an unknown name otherwise. So it has the route, and the application may be the cause.
+	errSlow    = fmt.Errorf("%w", errTimeout)
+	errFailing = errors.New("responds with") // 5xx
+
 	errClientCertificate = fmt.Errorf("%w to a client without a certificate", errDropped)
 )
 
