@@ -205,7 +205,9 @@ func TestDomain_Sleeper(t *testing.T) {
 	testutil.Long(t)
 	r := newRouted(t, 1, "-e CADDY_DOCKER_SCAN_STOPPED_CONTAINERS=true")
 	h := r.server
-	const requests, handshakes = "docker logs proxy 2>&1 | grep -c ' app '", "docker logs proxy 2>&1 | grep -c '^" + routedName + " proxy '"
+	const requests = "docker logs proxy 2>&1 | grep -c ' app '"
+	// HAProxy has the second form if the connection closes before it has made a session of it.
+	const handshakes = "docker logs proxy 2>&1 | grep -c -e '^" + routedName + " proxy ' -e 'proxy/1: Success'"
 	h.Await(requests)
 	proof := h.Sh(requests)
 	// keepsName watches the name for longer than the agent needs to notice a change.
