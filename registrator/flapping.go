@@ -40,7 +40,7 @@ func (f *flapping) often(now time.Time) bool {
 // damped reports whether the container waits for a delayed registration, or for a start that will be delayed. One output
 // for all of that time saves writes to the catalog.
 func (rec *record) damped(now time.Time) bool {
-	looping := rec.flaps.often(now) && len(rec.waking) == 0
+	looping := rec.flaps.often(now)
 	if p, ok := rec.phase.(*running); ok {
 		return !rec.flaps.delayed.IsZero() || looping && p.death != nil && p.stop == nil
 	}

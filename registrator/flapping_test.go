@@ -1,6 +1,7 @@
 package registrator_test
 
 import (
+	"reflect"
 	"testing"
 	"time"
 
@@ -56,4 +57,27 @@ func TestFlapping_FollowsTheContainerUntilSomebodyRestartsIt(t *testing.T) {
 		h.pass(time.Second)
 		h.want("the cause was repaired", sid("web"), sid("old"))
 	})
+}
+
+// The proxy would keep the route, but a request has nothing to wake: the engine starts the container by itself.
+func TestFlapping_AContainerThatARequestCanWake(t *testing.T) {
+	for _, label := range []string{"caddy=" + wikiName, wakeLabel} {
+		withProofs(t, func(h *proofHost) {
+			h.caddy(scanVariable + "true")
+			wiki := h.app("wiki", label, wikiRule)
+			h.is(time.Minute, taken)
+			for crashes := range 8 {
+				h.eng.Die(wiki, 1, true)
+				h.pass(500 * time.Millisecond)
+				between := h.definition("wiki:" + wikiName)
+				h.eng.Start(wiki)
+				h.pass(500 * time.Millisecond)
+				if crashes > 3 && !reflect.DeepEqual(between, h.definition("wiki:"+wikiName)) {
+					h.t.Errorf("%s: start %d writes to the catalog", label, crashes)
+				}
+			}
+			h.eng.Stop(wiki)
+			h.is(time.Minute, taken+", held")
+		})
+	}
 }
