@@ -43,7 +43,7 @@ func (s *Server) forNewcomer(q *wire.Query, p *resolve.Plan, out []byte, c *coun
 	set := s.resolver.Settings()
 	s.identify(q, set)
 	q.OwnProject = s.resolver.MeansOwnProject(set, q)
-	reply, from, later := s.local(q, set, out, time.Now(), c)
+	reply, from, later := s.local(q, set, false, out, time.Now(), c)
 	if later != nil {
 		*p = *later
 		return nil

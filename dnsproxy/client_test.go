@@ -13,6 +13,7 @@ import (
 type newcomer struct {
 	known    atomic.Bool
 	networks string
+	bridges  *berth.Bridges
 }
 
 func (n *newcomer) GuessNetwork(ip netip.Addr) (string, bool) {
@@ -25,7 +26,7 @@ func (n *newcomer) GuessNetwork(ip netip.Addr) (string, bool) {
 func (n *newcomer) AwaitContainer(netip.Addr) { n.known.Store(true) }
 
 func (n *newcomer) configure(cfg *Config) {
-	cfg.Newcomers = n
+	cfg.Newcomers, cfg.Bridges = n, func() *berth.Bridges { return n.bridges }
 	cfg.Networks = func(ip netip.Addr) string {
 		if _, same := n.GuessNetwork(ip); same && n.known.Load() {
 			return n.networks
@@ -36,13 +37,25 @@ func (n *newcomer) configure(cfg *Config) {
 	cfg.Static.CNAMEs = map[string]string{"www.lan": "web.service.consul"}
 }
 
+// listensIn gives an instance the port 8080 in some of the networks app and front.
+func listensIn(networks ...string) func(*berth.HealthEntry) {
+	addresses := map[string]string{"app": "172.21.0.5", "front": "172.22.0.5"}
+	return func(e *berth.HealthEntry) {
+		e.Service.TaggedAddresses = map[string]berth.ServiceAddress{}
+		for _, network := range networks {
+			e.Service.TaggedAddresses[berth.NetworkTag(network)] = berth.ServiceAddress{Address: addresses[network], Port: 8080}
+		}
+	}
+}
+
 func startForNewcomer(t *testing.T, n *newcomer) *Server {
 	c := newCatalog()
 	c.node("n1", "10.0.0.1")
-	c.add("n1", "web", "10.0.0.1", 32768, options(names("shop.lan."), func(e *berth.HealthEntry) {
-		e.Service.TaggedAddresses = map[string]berth.ServiceAddress{
-			berth.NetworkTag("app"): {Address: "172.21.0.5", Port: 8080}, berth.NetworkTag("front"): {Address: "172.22.0.5", Port: 8080}}
-	}))
+	c.add("n1", "web", "10.0.0.1", 32768, options(names("shop.lan."), listensIn("app", "front")))
+	c.add("n1", "fixed", "10.0.0.1", 8080, listensIn("app"))
+	c.add("n1", "random", "10.0.0.1", 32769, listensIn("app"))
+	c.add("n1", "internal", "172.21.0.5", 8080, listensIn("app"))
+	c.add("n1", "plain", "10.0.0.1", 5432)
 	s := start(t, c, publicZone(t, "www.my.test. A 192.0.2.1"), n.configure)
 	s.CatalogChanged([]berth.Change{{All: true}})
 	return s
@@ -62,6 +75,29 @@ func TestNewcomer_WaitsOnlyForNamesThatDependOnIt(t *testing.T) {
 		for name, want := range map[string]string{"www.my.test": "192.0.2.1", "nas.lan": "10.0.0.9", "localhost": "127.0.0.1"} {
 			testutil.Equal(t, addressesFor(t, s, "172.20.0.2", name), want)
 			testutil.Equal(t, n.known.Load(), false)
+		}
+	}
+}
+
+func TestNewcomer_OnTheDefaultBridgeWaitsOnlyIfItsRequestWouldFail(t *testing.T) {
+	for name, want := range map[string]struct {
+		address string
+		waits   bool
+	}{
+		"web.service.consul":      {"172.22.0.5", false},
+		"web":                     {"172.22.0.5", false},
+		"shop.lan":                {"172.22.0.5", false},
+		"fixed.service.consul":    {"10.0.0.1", false},
+		"plain.service.consul":    {"10.0.0.1", false},
+		"n1.node.consul":          {"10.0.0.1", false},
+		"random.service.consul":   {"172.21.0.5", true},
+		"random":                  {"172.21.0.5", true},
+		"internal.service.consul": {"172.21.0.5", true},
+	} {
+		n := &newcomer{networks: "app front", bridges: &berth.Bridges{List: []berth.Bridge{{ID: "front", Name: "bridge"}}}}
+		testutil.Equal(t, name+" "+addressesFor(t, startForNewcomer(t, n), "172.20.0.2", name), name+" "+want.address)
+		if n.known.Load() != want.waits {
+			t.Errorf("%s: want waits to be %v", name, want.waits)
 		}
 	}
 }

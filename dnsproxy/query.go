@@ -42,10 +42,7 @@ func (s *Server) handle(q *wire.Query, raw, out []byte, c *counters) (reply []by
 	}
 	q.SetHash()
 	q.OwnProject = s.resolver.MeansOwnProject(set, q)
-	if unsure && s.resolver.DependsOnClient(set, q) {
-		return nil, new(resolve.Plan) // see forNewcomer
-	}
-	reply, from, later := s.local(q, set, out, now, c)
+	reply, from, later := s.local(q, set, unsure, out, now, c)
 	if later != nil {
 		return nil, later
 	}
@@ -54,9 +51,9 @@ func (s *Server) handle(q *wire.Query, raw, out []byte, c *counters) (reply []by
 }
 
 // local responds from memory: with a stored response, from the forwarder's cache, or as the resolver decides. With later,
-// other hosts have to be asked.
-func (s *Server) local(q *wire.Query, set *resolve.Settings, out []byte, now time.Time, c *counters) (reply []byte, from string, later *resolve.Plan) {
-	if a := s.responses.Find(q); a != nil && a.Fresh(&set.Settings, now) {
+// other hosts have to be asked. unsure is as identify returns it.
+func (s *Server) local(q *wire.Query, set *resolve.Settings, unsure bool, out []byte, now time.Time, c *counters) (reply []byte, from string, later *resolve.Plan) {
+	if a := s.responses.Find(q); !unsure && a != nil && a.Fresh(&set.Settings, now) {
 		c.zoneHits.Add(1)
 		return s.send(q, a, out, now, c), "zone", nil
 	}
@@ -68,6 +65,9 @@ func (s *Server) local(q *wire.Query, set *resolve.Settings, out []byte, now tim
 		}
 	}
 	p := s.resolver.Resolve(set, q)
+	if unsure && s.resolver.NeedsClient(set, q, p) {
+		return nil, "", new(resolve.Plan) // see forNewcomer
+	}
 	if a := p.Response(); a != nil {
 		s.markLookup(q, a)
 		s.responses.Keep(q, a, now)

@@ -50,7 +50,8 @@ var firstRequests = []struct {
 	clients int
 	script  string
 }{
-	{"one after the other", 10, `for i in $(seq 5); do client --network app; client --rm --network app; done`},
+	{"one after the other", 6, `for i in $(seq 3); do client --network app; client --rm --network app; done`},
+	{"the default bridge", 4, `for i in $(seq 4); do alsoInApp; done`},
 	{"ten at once", 30, `for round in 1 2 3; do for i in $(seq 10); do client --network app & done; wait; done`},
 	{"a new network", 10, `for i in $(seq 10); do network create a-new-$i; alsoInApp --network a-new-$i; done`},
 	{"a network that is created again", 10, `for i in $(seq 10); do
@@ -108,7 +109,8 @@ func TestFirstRequest(t *testing.T) {
 		docker network create --subnet 10.99.1.0/24 -o com.docker.network.bridge.name=office named
 		docker create --name web --network app --ip 10.99.0.200 -p 8080 -l SERVICE_NAME=web berth-webapp -name web 8080
 		docker network connect named web; docker start web
-		systemctl restart berth; berth wait web.service.consul`)
+		docker run -d --network app -p 8081:8081 -l SERVICE_NAME=fixed berth-webapp 8081
+		systemctl restart berth; berth wait web.service.consul; berth wait fixed.service.consul`)
 	h.Await("journalctl -u slowengine | grep 'delaying a stream'")
 	h.Sh(`id=$(docker create --network a-side -v /usr:/usr:ro glibc ip route); docker network connect app $id
 		docker start -a $id | grep 'default via 10.99.2.1'`)
@@ -155,6 +157,8 @@ func lookUpWhileHeld(t *testing.T, h, other *lab.Host) {
 		limit              time.Duration
 	}{
 		{"a new client's forwarded name", inNewClient + timed + "example.com", "192.0.2.80", h, time.Second},
+		{"a published port, from the default bridge", strings.Replace(inNewClient, "app", "bridge", 1) + timed + "fixed.service.consul",
+			h.IP, h, time.Second},
 		{"the host's lookup", timed + "web.service.consul", h.IP, h, time.Second},
 		{"another host's lookup", timed + "web.service.consul", h.IP, other, time.Second},
 		{"a new client's catalog name", inNewClient + timed + "web.service.consul", "10.99.0.200", h, 3500 * time.Millisecond},

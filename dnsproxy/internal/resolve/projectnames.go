@@ -8,22 +8,6 @@ import (
 	"berth/dnsproxy/wire"
 )
 
-// DependsOnClient reports whether a container's networks or its Compose project can change the response to q. They cannot
-// if an upstream or a static record has the name.
-func (z *Resolver) DependsOnClient(set *Settings, q *wire.Query) bool {
-	if q.OwnProject {
-		return true
-	}
-	p := z.Resolve(set, q)
-	switch p.source {
-	case berth.FromCatalog, berth.FromSearchDomain, berth.FromHostName:
-		return true
-	case berth.FromShortName:
-		return p.Forwarding() == nil
-	}
-	return p.isAlias() || p.service != ""
-}
-
 // MeansOwnProject reports whether a container asks for a name of its Compose project, bare or with the search domain.
 // Docker forwards such a query while the project's container is not running, and the catalog's service of that name is
 // then another application's.
