@@ -1,6 +1,7 @@
 package dnsproxy
 
 import (
+	"context"
 	"hash/maphash"
 	"net/netip"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 
 	"berth/dnsproxy/socket"
 	"berth/dnsproxy/wire"
+	"berth/internal/host/sockets"
 	"berth/internal/netaddr"
 
 	"github.com/miekg/dns"
@@ -117,6 +119,16 @@ func (s *Server) setAccess(c *Config) {
 		access.Allow = c.defaultAllow()
 	}
 	s.access.Store(&access)
+}
+
+// followBridges keeps the default of allow_from current until ctx ends. At boot the agent starts
+// before Docker has made its bridges, and a bridge's range need not be a private one.
+func (s *Server) followBridges(ctx context.Context) error {
+	return sockets.Follow(ctx, func() {
+		s.reload.Lock()
+		defer s.reload.Unlock()
+		s.setAccess(s.config.Load())
+	})
 }
 
 // admits reports whether a client may ask. By default this host's containers may, also those on a

@@ -197,9 +197,7 @@ func (l *listeners) follow(ctx context.Context, serve func(added []*socket.Bindi
 		if added := l.bindOptional(permitted); len(added) > 0 || released {
 			serve(added)
 		}
-		// A new bridge is bound at once, before its first container asks. The pause bounds the
-		// cost while many containers start.
-		if backoff.Sleep(ctx, min(settle, bridgesPauseFactor*time.Since(began))) != nil {
+		if backoff.Sleep(ctx, min(settle, sockets.Rest(began))) != nil {
 			return nil
 		}
 		var again <-chan time.Time

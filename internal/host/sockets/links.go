@@ -28,6 +28,17 @@ func ContainerLinks() (links []netip.Prefix) {
 	return links
 }
 
+// BridgePrefixes returns the host's addresses on Linux bridges, of which any may be a Docker network.
+func BridgePrefixes() (list []netip.Prefix) {
+	interfaces, _ := net.Interfaces()
+	for _, iface := range interfaces {
+		if _, err := os.Stat("/sys/class/net/" + iface.Name + "/bridge"); err == nil || IsEngineBridge(iface.Name) {
+			list = append(list, Prefixes(iface.Addrs())...)
+		}
+	}
+	return list
+}
+
 var engineBridge = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+)$`)
 
 // IsEngineBridge reports whether an interface has a name that Docker or Podman gives. Not every br-* does: br-lan is a

@@ -1,13 +1,12 @@
 // Package newcomers decides whether a client may be a container that has not been inspected yet. A program's first
 // packet is often faster than the engine's event.
 //
-// Only an address in one of the engine's bridges, or in a subnet that the host has just got, can be a newcomer. So the
-// clients of other networks never wait.
+// Only an address in one of the engine's bridges, or in a subnet that a bridge of the host has just got, can be a
+// newcomer. So the clients of other networks never wait.
 package newcomers
 
 import (
 	"context"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -18,7 +17,7 @@ import (
 	"berth/internal/host/sockets"
 )
 
-// freshFor is how long a new subnet of the host may be a bridge that the engine has not announced.
+// freshFor is how long a new subnet on a bridge may be a network that the engine has not announced.
 const freshFor = 30 * time.Second
 
 // Result is how the search for an address has ended.
@@ -98,23 +97,16 @@ func (t *Tracker) Await(ip netip.Addr) {
 
 // Follow watches the host's interfaces until ctx ends.
 func (t *Tracker) Follow(ctx context.Context) error {
-	changed := sockets.Changes(ctx)
-	before := sockets.Prefixes(net.InterfaceAddrs())
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-changed:
-		}
+	before := sockets.BridgePrefixes()
+	return sockets.Follow(ctx, func() {
 		t.searches.Clear()
-		if now := sockets.Prefixes(net.InterfaceAddrs()); len(now) > 0 {
-			t.noteSubnets(before, now)
-			before = now
-		}
-	}
+		now := sockets.BridgePrefixes()
+		t.noteSubnets(before, now)
+		before = now
+	})
 }
 
-// noteSubnets takes the host's addresses before and after a change.
+// noteSubnets takes the bridges' addresses before and after a change.
 func (t *Tracker) noteSubnets(before, now []netip.Prefix) {
 	var fresh []subnet
 	if old := t.fresh.Load(); old != nil {
