@@ -147,7 +147,7 @@ services and nodes.
 ### Problems
 
 ` + "`GET /v1/health/problems`" + ` returns the [problems](problems.md), worst first, filtered by node:read and
-service:read.
+service:read. ` + "`?advice`" + ` adds the warnings that leave the exit status of ` + "`berth doctor`" + ` at 0.
 
 | field | meaning |
 |---|---|

@@ -56,6 +56,14 @@ func TestProblems_BlockAndDismiss(t *testing.T) {
 	})
 }
 
+// The doctor of 0.6.0 fails for anything in the list, and so do scripts.
+func TestProblems_AdviceOnlyOnRequest(t *testing.T) {
+	monitor := &fakeMonitor{list: []problems.Problem{{Kind: problems.KindRouteCertificate}}, worseFrom: time.Now().Add(time.Hour)}
+	h := newHarness(t, func(c *httpapi.Config) { c.Monitor = monitor })
+	testutil.Equal(t, strings.TrimSpace(h.do("GET", "/v1/health/problems", "").Body.String()), "[]")
+	testutil.Equal(t, strings.Contains(h.do("GET", "/v1/health/problems?advice", "").Body.String(), "route-certificate"), true)
+}
+
 func (m *fakeMonitor) Dismissed() problems.DismissedWarnings { return m.list }
 
 func (*fakeMonitor) Undismiss(context.Context, problems.Problem) error { return nil }

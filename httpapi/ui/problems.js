@@ -94,7 +94,7 @@ async function request(query) {
   const abort = () => stop.abort();
   document.addEventListener('visibilitychange', abort);
   try {
-    return await call('GET', '/v1/health/problems', { query, stop });
+    return await call('GET', '/v1/health/problems', { query: { ...query, advice: 'true' }, stop });
   } finally {
     document.removeEventListener('visibilitychange', abort);
   }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"berth"
@@ -44,16 +45,16 @@ func (h Health) Undrained(ctx context.Context, service string) (apitypes.Undrain
 
 // Problems returns the datacenter's open problems. partial reports that the token may not read everything.
 func (h Health) Problems(ctx context.Context) (list []problems.Problem, partial bool, err error) {
-	return h.problems(ctx, "/v1/health/problems")
+	return h.problems(ctx, "/v1/health/problems", Query("advice", "true"))
 }
 
 // Dismissed is like Problems for the dismissed warnings.
 func (h Health) Dismissed(ctx context.Context) (list []problems.Problem, partial bool, err error) {
-	return h.problems(ctx, "/v1/health/dismissed")
+	return h.problems(ctx, "/v1/health/dismissed", nil)
 }
 
-func (h Health) problems(ctx context.Context, path string) (list []problems.Problem, partial bool, err error) {
-	resp, err := h.c.Open(ctx, http.MethodGet, path, nil, nil)
+func (h Health) problems(ctx context.Context, path string, q url.Values) (list []problems.Problem, partial bool, err error) {
+	resp, err := h.c.Open(ctx, http.MethodGet, path, q, nil)
 	if err != nil {
 		return nil, false, err
 	}

@@ -40,6 +40,9 @@ func (h *Handlers) Problems(c *web.Call) (any, error) {
 			return nil, err
 		}
 		list := h.readableProblems(c, all.Problems)
+		if !c.Form.Has("advice") { // released clients take any problem for a failure
+			list = slices.DeleteFunc(slices.Clone(list), func(p problems.Problem) bool { return !p.FailsDoctor() })
+		}
 		index := problemsIndex(list)
 		pause := time.Until(deadline)
 		if index != known || pause <= 0 || all.Wait(c.Ctx, pause) != nil || h.leaderMoved(c) {

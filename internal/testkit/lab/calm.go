@@ -31,7 +31,7 @@ const (
 		for id in $(docker ps -aq --filter label=com.docker.compose.service=berth); do docker logs $id 2>&1; done`
 
 	// noProblems succeeds when /v1/health/problems is empty. The web UI shows that list.
-	noProblems = `out=$(curl -fsS --unix-socket /var/lib/berth/cli.sock http://berth/v1/health/problems); echo "$out"
+	noProblems = `out=$(curl -fsS --unix-socket /var/lib/berth/cli.sock http://berth/v1/health/problems?advice); echo "$out"
 		! echo "$out" | grep -o '"What": *"[^"]*' | grep -v '` + fullDisk + `'`
 )
 
