@@ -11,8 +11,8 @@ import (
 
 // Newcomers are the containers that send a query before the engine has announced their start.
 type Newcomers interface {
-	// GuessNetwork returns the Docker network that an address is in, or "". unsure reports that AwaitContainer may find
-	// out more. It must not block.
+	// GuessNetwork returns the Docker network for which an address counts, or "". unsure reports that AwaitContainer may
+	// find out more. It must not block.
 	GuessNetwork(netip.Addr) (network string, unsure bool)
 	// AwaitContainer blocks for a limited time, until Config.Networks knows the container with an address.
 	AwaitContainer(netip.Addr)

@@ -9,7 +9,9 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// newcomer is a container at 172.20.0.2, which becomes known when someone waits for it.
+var newAddress = netip.MustParseAddr("172.20.0.2")
+
+// newcomer is a container at newAddress, which becomes known when someone waits for it.
 type newcomer struct {
 	known    atomic.Bool
 	networks string
@@ -17,10 +19,10 @@ type newcomer struct {
 }
 
 func (n *newcomer) GuessNetwork(ip netip.Addr) (string, bool) {
-	if ip.String() != "172.20.0.2" {
-		return "", false
+	if ip == newAddress && n.known.Load() {
+		return "front", false
 	}
-	return "front", true
+	return "", ip == newAddress
 }
 
 func (n *newcomer) AwaitContainer(netip.Addr) { n.known.Store(true) }
@@ -28,7 +30,7 @@ func (n *newcomer) AwaitContainer(netip.Addr) { n.known.Store(true) }
 func (n *newcomer) configure(cfg *Config) {
 	cfg.Newcomers, cfg.Bridges = n, func() *berth.Bridges { return n.bridges }
 	cfg.Networks = func(ip netip.Addr) string {
-		if _, same := n.GuessNetwork(ip); same && n.known.Load() {
+		if ip == newAddress && n.known.Load() {
 			return n.networks
 		}
 		return ""
@@ -52,9 +54,10 @@ func startForNewcomer(t *testing.T, n *newcomer) *Server {
 	c := newCatalog()
 	c.node("n1", "10.0.0.1")
 	c.add("n1", "web", "10.0.0.1", 32768, options(names("shop.lan."), listensIn("app", "front")))
-	c.add("n1", "fixed", "10.0.0.1", 8080, listensIn("app"))
-	c.add("n1", "random", "10.0.0.1", 32769, listensIn("app"))
-	c.add("n1", "internal", "172.21.0.5", 8080, listensIn("app"))
+	c.add("n1", "fixed", "10.0.0.1", 8080, listensIn("front"))
+	c.add("n1", "elsewhere", "10.0.0.1", 32769, listensIn("app"))
+	c.add("n1", "internal", "172.22.0.5", 8080, listensIn("front"))
+	c.add("n1", "in-both", "172.21.0.5", 8080, listensIn("app", "front"))
 	c.add("n1", "plain", "10.0.0.1", 5432)
 	s := start(t, c, publicZone(t, "www.my.test. A 192.0.2.1"), n.configure)
 	s.CatalogChanged([]berth.Change{{All: true}})
@@ -84,17 +87,18 @@ func TestNewcomer_OnTheDefaultBridgeWaitsOnlyIfItsRequestWouldFail(t *testing.T)
 		address string
 		waits   bool
 	}{
-		"web.service.consul":      {"172.22.0.5", false},
-		"web":                     {"172.22.0.5", false},
-		"shop.lan":                {"172.22.0.5", false},
-		"fixed.service.consul":    {"10.0.0.1", false},
-		"plain.service.consul":    {"10.0.0.1", false},
-		"n1.node.consul":          {"10.0.0.1", false},
-		"random.service.consul":   {"172.21.0.5", true},
-		"random":                  {"172.21.0.5", true},
-		"internal.service.consul": {"172.21.0.5", true},
+		"web.service.consul":       {"172.22.0.5", true},
+		"web":                      {"172.22.0.5", true},
+		"shop.lan":                 {"172.22.0.5", true},
+		"in-both.service.consul":   {"172.22.0.5", true},
+		"internal.service.consul":  {"172.22.0.5", false},
+		"fixed.service.consul":     {"10.0.0.1", false},
+		"elsewhere.service.consul": {"10.0.0.1", false},
+		"plain.service.consul":     {"10.0.0.1", false},
+		"n1.node.consul":           {"10.0.0.1", false},
 	} {
-		n := &newcomer{networks: "app front", bridges: &berth.Bridges{List: []berth.Bridge{{ID: "front", Name: "bridge"}}}}
+		bridge := berth.Bridge{ID: "front", Name: "bridge", Range: netip.MustParsePrefix("172.20.0.0/16")}
+		n := &newcomer{networks: "front", bridges: &berth.Bridges{List: []berth.Bridge{bridge}}}
 		testutil.Equal(t, name+" "+addressesFor(t, startForNewcomer(t, n), "172.20.0.2", name), name+" "+want.address)
 		if n.known.Load() != want.waits {
 			t.Errorf("%s: want waits to be %v", name, want.waits)
@@ -107,12 +111,12 @@ func TestNewcomer_ThatStaysUnknownIsInTheNetworkOfItsAddress(t *testing.T) {
 	testutil.Equal(t, addressesFor(t, s, "172.20.0.2", "web.service.consul"), "172.22.0.5")
 }
 
-func TestNewcomer_WithoutASlotGetsTheGuess(t *testing.T) {
+func TestNewcomer_WithoutASlotGetsWhatOthersGet(t *testing.T) {
 	n := &newcomer{networks: "app"}
 	s := startForNewcomer(t, n)
 	s.slots.mu.Lock()
 	s.slots.max = 0
 	s.slots.mu.Unlock()
-	testutil.Equal(t, addressesFor(t, s, "172.20.0.2", "web.service.consul"), "172.22.0.5")
+	testutil.Equal(t, addressesFor(t, s, "172.20.0.2", "web.service.consul"), "10.0.0.1")
 	testutil.Equal(t, n.known.Load(), false)
 }

@@ -13,8 +13,8 @@ import (
 // searchTimeout is less than the 2 s after which some resolvers give up.
 const searchTimeout = 1500 * time.Millisecond
 
-// GuessNetwork is for an address of which Networks knows nothing. It returns the ID of the bridge network that the
-// address is in, or "". unsure reports that AwaitContainer may find out more. It never waits.
+// GuessNetwork is for an address of which Networks knows nothing. unsure reports that AwaitContainer may find out more.
+// If that has had no response, network is the ID of the bridge that the address is in. It never waits.
 func (r *Registrator) GuessNetwork(ip netip.Addr) (network string, unsure bool) {
 	if r == nil {
 		return "", false

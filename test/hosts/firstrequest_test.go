@@ -51,7 +51,7 @@ var firstRequests = []struct {
 	script  string
 }{
 	{"one after the other", 6, `for i in $(seq 3); do client --network app; client --rm --network app; done`},
-	{"the default bridge", 4, `for i in $(seq 4); do alsoInApp; done`},
+	{"the default bridge", 4, `for i in $(seq 4); do client; done`},
 	{"ten at once", 30, `for round in 1 2 3; do for i in $(seq 10); do client --network app & done; wait; done`},
 	{"a new network", 10, `for i in $(seq 10); do network create a-new-$i; alsoInApp --network a-new-$i; done`},
 	{"a network that is created again", 10, `for i in $(seq 10); do
@@ -108,8 +108,8 @@ func TestFirstRequest(t *testing.T) {
 	h.Sh(`docker network create --subnet 10.99.0.0/24 app; docker network create --subnet 10.99.2.0/24 a-side
 		docker network create --subnet 10.99.1.0/24 -o com.docker.network.bridge.name=office named
 		docker create --name web --network app --ip 10.99.0.200 -p 8080 -l SERVICE_NAME=web berth-webapp -name web 8080
-		docker network connect named web; docker start web
-		docker run -d --network app -p 8081:8081 -l SERVICE_NAME=fixed berth-webapp 8081
+		docker network connect named web; docker network connect bridge web; docker start web
+		docker run -d -p 8081:8081 -l SERVICE_NAME=fixed berth-webapp 8081
 		systemctl restart berth; berth wait web.service.consul; berth wait fixed.service.consul`)
 	h.Await("journalctl -u slowengine | grep 'delaying a stream'")
 	h.Sh(`id=$(docker create --network a-side -v /usr:/usr:ro glibc ip route); docker network connect app $id

@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"net/netip"
 	"slices"
 
 	"berth"
@@ -9,21 +10,21 @@ import (
 	"github.com/miekg/dns"
 )
 
-// NeedsClient reports whether q has to wait until its container is known. p is the plan for the network of its address.
+// NeedsClient reports whether q has to wait until its container is known. p is the plan for a client in no network.
 //
 // On the default bridge, Docker does not forward queries: musl asks all of its servers at once, and would believe another
-// one's NXDOMAIN. So such a client waits only for a service that it could not use otherwise.
+// one's NXDOMAIN. So such a client waits only for an instance on that bridge whose other address is of no use.
 func (z *Resolver) NeedsClient(set *Settings, q *wire.Query, p Plan) bool {
-	if q.OwnProject {
-		return true
+	bridge := set.defaultBridge(q.Src.Addr())
+	if bridge == "" || q.OwnProject {
+		return q.OwnProject || p.dependsOnClient()
 	}
-	if !set.isDefaultBridge(q.Networks) {
-		return p.dependsOnClient()
-	}
-	asker, entries := berth.Asker{Node: set.node, Networks: q.Networks, Bridges: set.Bridges}, z.byShortName(p.service)
-	return len(entries) > 0 && !slices.ContainsFunc(entries, func(e *berth.HealthEntry) bool {
-		way := asker.Way(e.Service, q.Type == dns.TypeSRV)
-		return !way.Blocked && !way.NoPort && way.Withheld == ""
+	return slices.ContainsFunc(z.byShortName(p.service), func(e *berth.HealthEntry) bool {
+		wayFrom := func(network string) berth.Way {
+			return berth.Asker{Node: set.node, Networks: network, Bridges: set.Bridges}.Way(e.Service, q.Type == dns.TypeSRV)
+		}
+		inside, outside := wayFrom(bridge), wayFrom("another")
+		return inside.Address != outside.Address && (outside.NoPort || outside.Blocked)
 	})
 }
 
@@ -39,7 +40,14 @@ func (p Plan) dependsOnClient() bool {
 	return p.isAlias() || p.service != ""
 }
 
-func (set *Settings) isDefaultBridge(network string) bool {
-	is := func(b berth.Bridge) bool { return b.ID == network && b.Name == "bridge" }
-	return set.Bridges != nil && slices.ContainsFunc(set.Bridges.List, is)
+// defaultBridge returns the ID of the engine's default network if the client is in it, or else "".
+func (set *Settings) defaultBridge(client netip.Addr) string {
+	if set.Bridges != nil {
+		for _, b := range set.Bridges.List {
+			if b.Name == "bridge" && b.Range.Contains(client.Unmap()) {
+				return b.ID
+			}
+		}
+	}
+	return ""
 }

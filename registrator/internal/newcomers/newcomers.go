@@ -49,7 +49,8 @@ type search struct {
 	result atomic.Int32
 }
 
-// Guess returns the ID of the bridge that an unknown address is in, or "". unsure reports that Await would search.
+// Guess returns the ID of the bridge that an unknown address is in if the engine has not told more, or else "". unsure
+// reports that Await would search.
 func (t *Tracker) Guess(ip netip.Addr) (network string, unsure bool) {
 	if bridges := t.Bridges(); bridges != nil {
 		for i := range bridges.List {
@@ -65,10 +66,10 @@ func (t *Tracker) Guess(ip netip.Addr) (network string, unsure bool) {
 	if s, ok := t.searches.Load(ip); ok {
 		result = Result(s.(*search).result.Load())
 	}
-	if result == Absent {
-		return "", false
+	if result == Unanswered {
+		return network, false
 	}
-	return network, result != Unanswered
+	return "", result != Absent
 }
 
 func (t *Tracker) isFresh(ip netip.Addr) bool {
