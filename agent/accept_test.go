@@ -28,17 +28,20 @@ func TestAgent_ALoginSuggestsTheSettingOfTheChecksSource(t *testing.T) {
 	}
 	remote := service("remote", "service:remote", "added")
 	remote.Meta = map[string]string{apitypes.MetaRegistrator: "docker1/1-c"}
-	testutil.NoError(t, a.Replace(berth.SourceDocker, []berth.ServiceDefinition{*service("h:c:80", "service:h:c:80", "service:h:c:80:2")}))
+	labelled := service("h:c:80", "service:h:c:80", "service:h:c:80:2", "service:h:c:80:3")
+	labelled.Checks[2].AcceptStatus = berth.StatusList{"403"}
+	testutil.NoError(t, a.Replace(berth.SourceDocker, []berth.ServiceDefinition{*labelled}))
 	testutil.NoError(t, a.Replace(berth.SourceConfig, []berth.ServiceDefinition{*service("file", "")}))
 	testutil.NoError(t, a.RegisterService(t.Context(), service("nas", ""), false))
 	testutil.NoError(t, a.RegisterService(t.Context(), remote, false))
 	want := map[string]string{
 		"service:h:c:80":   "the label SERVICE_CHECK_ACCEPT_STATUS",
 		"service:h:c:80:2": "the label SERVICE_CHECK_2_ACCEPT_STATUS",
+		"service:h:c:80:3": "the statuses that it accepts",
 		"service:remote":   "the label SERVICE_CHECK_ACCEPT_STATUS",
-		"added":            "accept_status in its definition",
-		"service:file":     "accept_status in its definition",
-		"service:nas":      "-check-accept-status, or to accept_status in its definition",
+		"added":            "accept_status in the check's definition",
+		"service:file":     "accept_status in the check's definition",
+		"service:nas":      "-check-accept-status, or to accept_status in the check's definition",
 	}
 	testutil.Equal(t, len(a.Checks()), len(want))
 	testutil.Eventually(t, 30*time.Second, 20*time.Millisecond, func() error {

@@ -158,12 +158,14 @@ func (c *localCheck) acceptName() string {
 	ofRegistrator := svc != nil && svc.row.Meta[apitypes.MetaRegistrator] != ""
 	number, ofService := strings.CutPrefix(c.id, "service:"+c.def.ServiceID) // The second check has ":2".
 	switch {
+	case len(c.def.AcceptStatus) > 0: // A label for its port would override the one below.
+		return "the statuses that it accepts"
 	case c.src.name == berth.SourceDocker, ofRegistrator && ofService:
 		return "the label SERVICE_CHECK" + strings.ReplaceAll(number, ":", "_") + "_ACCEPT_STATUS"
 	case c.src.name == berth.SourceAPI && ofService:
-		return "-check-accept-status, or to accept_status in its definition"
+		return "-check-accept-status, or to accept_status in the check's definition"
 	}
-	return "accept_status in its definition"
+	return "accept_status in the check's definition"
 }
 
 var errChecksWait = errors.New("checks run late, because those that hang hold the file descriptors " +

@@ -37,7 +37,7 @@ func compareWithFormer(e *cli.Env, def *berth.ServiceDefinition) (mistakes []str
 func noteOnDevice(e *cli.Env, def *berth.ServiceDefinition) {
 	text := "It is in DNS while it is healthy. `berth explain " + plain.Operand(def.Name) + "` shows the result."
 	if def.Checks[0].HTTP != "" {
-		text += " A login needs -check-accept-status 401. With a self-signed certificate, use -check-tcp instead."
+		text += " With a self-signed certificate, use -check-tcp instead."
 	} else if len(def.Tags) == 0 {
 		text += " If it has a web page, add -tag http or -tag https, so that berth offers a URL."
 	}
