@@ -100,11 +100,20 @@ func (t *Tracker) Await(ip netip.Addr) {
 func (t *Tracker) Follow(ctx context.Context) error {
 	before := sockets.BridgePrefixes()
 	return sockets.Follow(ctx, func() {
-		t.searches.Clear()
+		t.forgetResults()
 		now := sockets.BridgePrefixes()
 		t.noteSubnets(before, now)
 		before = now
 	})
+}
+
+// forgetResults keeps the searches that are under way, since a container's own start changes the interfaces.
+func (t *Tracker) forgetResults() {
+	for ip, s := range t.searches.Range {
+		if s.(*search).result.Load() != 0 {
+			t.searches.CompareAndDelete(ip, s)
+		}
+	}
 }
 
 // noteSubnets takes the bridges' addresses before and after a change.

@@ -54,3 +54,19 @@ func TestTracker_QueriesOfOneClientShareASearch(t *testing.T) {
 		testutil.Equal(t, searches, 1)
 	})
 }
+
+func TestTracker_AChangeOfTheInterfacesEndsOnlyEarlierResults(t *testing.T) {
+	ip := netip.MustParseAddr("172.20.0.2")
+	bridges := &berth.Bridges{List: []berth.Bridge{{ID: "app", Range: netip.MustParsePrefix("172.20.0.0/16")}}}
+	tracker := &Tracker{Bridges: func() *berth.Bridges { return bridges }}
+	tracker.Search = func(netip.Addr) Result {
+		tracker.forgetResults()
+		return Unanswered
+	}
+	tracker.Await(ip)
+	network, _ := tracker.Guess(ip)
+	testutil.Equal(t, network, "app")
+	tracker.forgetResults()
+	_, unsure := tracker.Guess(ip)
+	testutil.Equal(t, unsure, true)
+}
