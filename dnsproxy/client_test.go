@@ -58,6 +58,8 @@ func startForNewcomer(t *testing.T, n *newcomer) *Server {
 	c.add("n1", "elsewhere", "10.0.0.1", 32769, listensIn("app"))
 	c.add("n1", "internal", "172.22.0.5", 8080, listensIn("front"))
 	c.add("n1", "in-both", "172.21.0.5", 8080, listensIn("app", "front"))
+	c.add("n1", "mixed", "10.0.0.1", 32770, listensIn("front"))
+	c.add("n1", "mixed", "10.0.0.1", 8080, listensIn("front"))
 	c.add("n1", "plain", "10.0.0.1", 5432)
 	s := start(t, c, publicZone(t, "www.my.test. A 192.0.2.1"), n.configure)
 	s.CatalogChanged([]berth.Change{{All: true}})
@@ -94,6 +96,7 @@ func TestNewcomer_OnTheDefaultBridgeWaitsOnlyIfItsRequestWouldFail(t *testing.T)
 		"internal.service.consul":  {"172.22.0.5", false},
 		"fixed.service.consul":     {"10.0.0.1", false},
 		"elsewhere.service.consul": {"10.0.0.1", false},
+		"mixed.service.consul":     {"10.0.0.1", false},
 		"plain.service.consul":     {"10.0.0.1", false},
 		"n1.node.consul":           {"10.0.0.1", false},
 	} {

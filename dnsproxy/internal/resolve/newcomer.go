@@ -2,7 +2,6 @@ package resolve
 
 import (
 	"net/netip"
-	"slices"
 
 	"berth"
 	"berth/dnsproxy/wire"
@@ -13,19 +12,23 @@ import (
 // NeedsClient reports whether q has to wait until its container is known. p is the plan for a client in no network.
 //
 // On the default bridge, Docker does not forward queries: musl asks all of its servers at once, and would believe another
-// one's NXDOMAIN. So such a client waits only for an instance on that bridge whose other address is of no use.
+// one's NXDOMAIN. So such a client waits only for a service that it can use on that bridge and nowhere else.
 func (z *Resolver) NeedsClient(set *Settings, q *wire.Query, p Plan) bool {
 	bridge := set.defaultBridge(q.Src.Addr())
 	if bridge == "" || q.OwnProject {
 		return q.OwnProject || p.dependsOnClient()
 	}
-	return slices.ContainsFunc(z.byShortName(p.service), func(e *berth.HealthEntry) bool {
-		wayFrom := func(network string) berth.Way {
-			return berth.Asker{Node: set.node, Networks: network, Bridges: set.Bridges}.Way(e.Service, q.Type == dns.TypeSRV)
+	inside := berth.Asker{Node: set.node, Networks: bridge, Bridges: set.Bridges}
+	outside := berth.Asker{Node: set.node, Networks: "another", Bridges: set.Bridges}
+	gains, portKnown := false, q.Type == dns.TypeSRV
+	for _, e := range z.byShortName(p.service) {
+		way := outside.Way(e.Service, portKnown)
+		if !way.NoPort && !way.Blocked && way.Withheld == "" {
+			return false
 		}
-		inside, outside := wayFrom(bridge), wayFrom("another")
-		return inside.Address != outside.Address && (outside.NoPort || outside.Blocked)
-	})
+		gains = gains || inside.Way(e.Service, portKnown).Address != way.Address
+	}
+	return gains
 }
 
 // dependsOnClient reports whether a container's networks or its Compose project can change the plan. They cannot if an
