@@ -17,6 +17,7 @@ import (
 	"berth/internal/datadir"
 	"berth/internal/dockerapi"
 	"berth/internal/flap"
+	"berth/internal/host/platform"
 	"berth/internal/problems"
 	"berth/internal/signal"
 	"berth/registrator/internal/engine"
@@ -131,7 +132,7 @@ func (r *Registrator) Run(ctx context.Context) error {
 	g.Go(func() error { return r.saveLoop(gctx) })
 	g.Go(func() error { return r.probeLoop(gctx) })
 	g.Go(func() error { return r.lostLoop(gctx) })
-	if r.cfg.Dial == nil { // else the engine's bridges are not among this machine's interfaces
+	if platform.Linux && r.cfg.Dial == nil { // else the engine's bridges are not among this machine's interfaces
 		g.Go(func() error { return r.newcomers.Follow(gctx) })
 	}
 	g.Go(func() error { return r.loop(gctx) })
