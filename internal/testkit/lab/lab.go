@@ -31,7 +31,7 @@ const (
 // /usr is an overlay of the kernel's: through a storage driver such as fuse-overlayfs, programs start slowly.
 const bootScript = `
 mkdir -p /overlay/upper /overlay/work
-mount -t overlay -o lowerdir=/usr,upperdir=/overlay/upper,workdir=/overlay/work overlay /usr
+mount -t overlay -o lowerdir=/usr,upperdir=/overlay/upper,workdir=/overlay/work overlay /usr` + engineScript + `
 cat /proc/sys/kernel/random/uuid >/run/boot_id
 mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 mount -o remount,rw /sys/fs/cgroup
@@ -79,6 +79,8 @@ type Lab struct {
 	system system // of new hosts
 	subnet string // the first three bytes
 	Shared string // mounted at /shared on each host
+
+	engineDirs []string // with programs that replace those of new hosts
 }
 
 // New makes a lab that ends with the test.
@@ -131,14 +133,14 @@ type Host struct {
 // The hosts have their own control group, so that the containers of other suites do not starve them.
 func (l *Lab) NewHost(n int) *Host {
 	h := &Host{t: l.T, Name: fmt.Sprint("host-", n), IP: l.HostAddress(n)}
-	h.Container = l.start(h.Name, h.IP, l.system, []string{
+	h.Container = l.start(h.Name, h.IP, l.system, append([]string{
 		"--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE",
 		"--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
 		"--security-opt", "systempaths=unconfined", "--cgroupns", "private", "--cgroup-parent", "berthlab.slice",
 		"--stop-signal", "SIGRTMIN+3", "--tmpfs", "/run", "--tmpfs", "/run/lock", "--tmpfs", "/tmp",
 		"-v", "/var", "-v", "/overlay",
 		"-e", "container=docker", "-e", "UPSTREAM=" + l.Address(53),
-	}, "/bin/sh", "-c", l.system.beforeBoot+bootScript)
+	}, l.engineOptions()...), "/bin/sh", "-c", l.system.beforeBoot+bootScript)
 	l.T.Cleanup(func() {
 		if l.T.Failed() {
 			out, _ := h.Try("journalctl --no-pager -o cat -n 70 -u berth -u berth-watch -u haproxy; docker logs --tail 70 berth-berth-1 2>&1 | grep -v ^Error:.No")
