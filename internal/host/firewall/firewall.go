@@ -34,11 +34,14 @@ type Rule struct {
 	Port      uint16
 }
 
-// dockerBridge is the name that Docker gives the bridge of a user-defined network.
-var dockerBridge = regexp.MustCompile(`^br-[0-9a-f]{12}$`)
+// dockerBridge is the name that Docker gives the bridge of a user-defined network. The second form is Synology's.
+var dockerBridge = regexp.MustCompile(`^(br-[0-9a-f]{12}|docker-[0-9a-f]{8})$`)
 
-// onDockerBridge reports whether the rule is to cover all of those bridges, since `docker compose up` makes new ones.
-func (r Rule) onDockerBridge() bool { return dockerBridge.MatchString(r.Interface) }
+// bridgePrefix returns how the names of those bridges begin, or "" for another interface. The rule is to cover them all,
+// since `docker compose up` makes new ones.
+func (r Rule) bridgePrefix() string {
+	return strings.TrimRight(dockerBridge.FindString(r.Interface), "0123456789abcdef")
+}
 
 // protocols returns those that need a rule each.
 func (r Rule) protocols() []string {

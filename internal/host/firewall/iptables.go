@@ -133,8 +133,8 @@ func iptablesRules(r Rule) []string {
 
 // iptablesInterface is the rule's interface as iptables and ufw spell it.
 func iptablesInterface(r Rule) string {
-	if r.onDockerBridge() {
-		return "br-+"
+	if prefix := r.bridgePrefix(); prefix != "" {
+		return prefix + "+"
 	}
 	return plain.Shell(r.Interface)
 }

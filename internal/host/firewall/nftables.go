@@ -13,7 +13,7 @@ import (
 var (
 	nftTable     = regexp.MustCompile(`(?ms)^table (ip|ip6|inet) (\S+) \{.*?^\}`)
 	nftBaseChain = regexp.MustCompile(`chain (\S+) \{\s+(?:comment ".*"\s+)?type filter hook (input|output) ((?s).*?)\n\t\}`)
-	nftJump      = regexp.MustCompile(`\s(jump|goto)\s`)
+	nftJump      = regexp.MustCompile(`\s(jump|goto|vmap)\s`)
 	nftDrop      = regexp.MustCompile(`\s(drop|reject)\b`)
 )
 
@@ -26,8 +26,8 @@ func findNftables(run Run, suffix string) Set {
 	var chains []nftChain
 	for _, table := range nftTable.FindAllStringSubmatch(ruleset, -1) {
 		for _, chain := range nftBaseChain.FindAllStringSubmatch(table[0], -1) {
-			// Most tables that filter input also have an output chain, which accepts everything.
-			filters := chain[2] == "input" || nftDrop.MatchString(chain[3]) || nftJump.MatchString(chain[3])
+			// A table may drop in one chain and accept everything in another, as netavark's does with input.
+			filters := nftDrop.MatchString(chain[3]) || nftJump.MatchString(chain[3])
 			if filters && nftDrop.MatchString(table[0]) && table[2] != "firewalld" {
 				chains = append(chains, nftChain{table[1], table[2], chain[1], chain[2]})
 			}
@@ -72,8 +72,8 @@ func (c nftChain) statements(r Rule) (statements []string) {
 		return nil
 	}
 	var match []string
-	if r.onDockerBridge() {
-		match = append(match, keys.iface+` "br-*"`)
+	if prefix := r.bridgePrefix(); prefix != "" {
+		match = append(match, keys.iface+` "`+prefix+`*"`)
 	} else if r.Interface != "" {
 		match = append(match, keys.iface+` "`+r.Interface+`"`)
 	}

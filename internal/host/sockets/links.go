@@ -39,7 +39,7 @@ func BridgePrefixes() (list []netip.Prefix) {
 	return list
 }
 
-var engineBridge = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|(cni-)?podman\d+)$`)
+var engineBridge = regexp.MustCompile(`^(docker0|docker_gwbridge|br-[0-9a-f]{12}|docker-[0-9a-f]{8}|(cni-)?podman\d+)$`)
 
 // IsEngineBridge reports whether an interface has a name that Docker or Podman gives. Not every br-* does: br-lan is a
 // common name.
