@@ -4,10 +4,39 @@ import (
 	"path/filepath"
 	"slices"
 
+	"berth/internal/config"
 	"berth/internal/join/enroll"
 )
 
 func isInitFile(file string) bool { return filepath.Base(file) == enroll.ConfigFile }
+
+// InitDir returns the directory with the file of `berth init`, or "".
+func (c *Config) InitDir() string {
+	if i := slices.IndexFunc(c.Files, isInitFile); i >= 0 {
+		return filepath.Dir(c.Files[i])
+	}
+	return ""
+}
+
+// membershipKeys make a host the member that its certificate and its cluster know.
+var membershipKeys = []string{"server", "bootstrap", "bootstrap_expect", "datacenter", "primary_datacenter", "encrypt"}
+
+// overriddenByInit warns of the user's values that the file of `berth init` replaces. Those that the package has written are
+// meant to be replaced.
+func (l *loader) overriddenByInit() {
+	for _, r := range l.given.Replaced {
+		name, setting := filepath.Base(r.Source), r.Key+": "+r.Value
+		loneServer := name == "berth.yaml" && (setting == "server: true" || setting == "bootstrap_expect: 1")
+		if !isInitFile(r.BySource) || isInitFile(r.Source) || loneServer || name == config.DefaultsFile {
+			continue
+		}
+		remedy := "for it to count, remove the key from " + enroll.ConfigFile
+		if slices.Contains(membershipKeys, r.Key) {
+			remedy = "remove it, since this host's place in its cluster is for `berth init` to change"
+		}
+		l.warn("%s in %s is ignored, because %s overrides it: %s", r.Key, r.Source, r.BySource, remedy)
+	}
+}
 
 // userSources are the sources of c, without the file of `berth init`.
 func (c *Config) userSources() Sources {

@@ -68,7 +68,8 @@ func Load(src Sources) (*Config, error) {
 	l.consulValues()
 	l.node()
 	l.cluster()
-	c.Store.SetUpByInit = src.byInit || slices.ContainsFunc(c.Files, isInitFile)
+	c.Store.SetUpByInit = src.byInit || c.InitDir() != ""
+	l.overriddenByInit()
 	l.addresses()
 	l.parts()
 	l.dnsmasq()

@@ -10,10 +10,10 @@ import (
 // envPrefix begins every variable that sets a key.
 const envPrefix = "BERTH_"
 
-// otherVars are variables of the client commands and of the tests.
+// otherVars are variables of the client commands, of the Compose file and of the tests.
 var otherVars = []string{
 	"HTTP_ADDR", "HTTP_TOKEN", "HTTP_TOKEN_FILE", "HTTP_AUTH", "HTTP_SSL", "HTTP_SSL_VERIFY", "CACERT", "CAPATH",
-	"CLIENT_CERT", "CLIENT_KEY", "TLS_SERVER_NAME", "DNS_ADDR", "JOIN_TOKEN", "JOIN_TOKEN_FILE",
+	"CLIENT_CERT", "CLIENT_KEY", "TLS_SERVER_NAME", "DNS_ADDR", "JOIN_TOKEN", "JOIN_TOKEN_FILE", "ROOT",
 }
 
 // envName is the variable that sets a key.

@@ -49,18 +49,21 @@ type Given struct {
 	Files    []string // that were read, in order
 	Stamps   []string // of each of Files, from before it was read
 	Warnings []string
+	Replaced []Replaced // among files and documents
 
 	table    *Table
 	format   string
 	problems []string
 	set      values          // by the user
 	preset   map[string]bool // keys whose value comes from DefaultsFile
-	all      values          // with layers and defaults, after Fill
+	origins  map[string]origin
+	all      values // with layers and defaults, after Fill
 }
 
 // Read reads all sources. The error is an *Error with all problems.
 func (t *Table) Read(src Sources) (*Given, error) {
 	g := &Given{table: t, format: src.format, Warnings: slices.Clone(src.warnings), set: values{}, preset: map[string]bool{}}
+	g.origins = map[string]origin{}
 	for _, name := range src.Files {
 		g.file(name, true)
 	}
@@ -231,6 +234,7 @@ func (g *Given) text(name, format string, text []byte) {
 			delete(layer, key)
 		}
 	}
+	g.trace(name, layer)
 	g.add(layer)
 	if filepath.Base(name) == DefaultsFile {
 		for key := range layer {
