@@ -107,6 +107,11 @@ var (
 		what:      "The disk of $node is nearly full",
 		remedy:    "Free some space. A server with a full disk takes no writes.",
 		openWhile: "`data_dir` has under 128 MiB free, or under both 5 % and 5 GiB"})
+	KindInMemory = declare("data-in-memory", row{severity: Warning, advice: true,
+		what:   "The data of $node will not outlast a boot",
+		remedy: InMemoryRemedy + " If that is intended, run `berth doctor -dismiss $id`.",
+		openWhile: "a server, or a host of `berth init`, has `data_dir` or zz-init.yaml [in memory](platforms.md#unraid), outside /tmp; " +
+			"`berth doctor` still exits with 0"})
 	KindOverload = declare("overload", row{severity: Warning,
 		what: "$node refuses or delays work at a limit",
 		remedy: "Stop what uses up the limit, or do what the reason says and restart berth on that host. The " +
@@ -342,6 +347,10 @@ var (
 		what:   "The problems of datacenter $datacenter cannot be read",
 		remedy: unreachableRemedy + "run `berth recover` on a server here, which makes this datacenter the primary one."})
 )
+
+// InMemoryRemedy is also printed by `berth init`.
+const InMemoryRemedy = "Move berth's directories to a disk. With berth's Compose file, set BERTH_ROOT as " +
+	"docs/reference/platforms.md#unraid shows."
 
 // SilentServers is the advice about servers that do not respond. Silence does not show that they are lost, and a recovery
 // beside servers that run forks the cluster.

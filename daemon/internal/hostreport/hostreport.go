@@ -131,6 +131,11 @@ func (h *Reporter) diskFindings() (list []problems.Finding) {
 	if err := h.Backups.Failure(); list == nil || !errors.Is(err, syscall.ENOSPC) { // a full disk is reported once
 		list = append(list, problems.KindBackupFailed.If(err)...)
 	}
+	if c := h.Options; c.Store.Server || c.Store.SetUpByInit { // any other agent gets all back from its cluster
+		if dirs := disk.InMemory(c.Node.DataDir, c.InitDir()); len(dirs) > 0 {
+			list = append(list, problems.Finding{Kind: problems.KindInMemory, Why: "a boot empties what is in memory: " + strings.Join(dirs, ", ")})
+		}
+	}
 	aside, _ := fs.Glob(os.DirFS(h.Options.Node.DataDir), "before-*") // the agent may not list what is in them
 	for _, name := range aside {
 		dir := filepath.Join(h.Options.Node.DataDir, name)

@@ -20,10 +20,12 @@ import (
 	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/datadir"
+	"berth/internal/datadir/disk"
 	"berth/internal/host/sidecar"
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/join/recovery"
+	"berth/internal/problems"
 )
 
 // plan is what a run changes, and what the agent is to be afterwards.
@@ -57,6 +59,10 @@ func (h *host) needsNoRestart(p *plan) bool {
 
 // carryOut shows the plan or applies it.
 func (h *host) carryOut(ctx context.Context, p *plan) (Result, error) {
+	if dirs := disk.InMemory(h.dataDir, h.confDir); len(dirs) > 0 {
+		h.say("Warning: this host's data will not outlast a boot, which empties what is in memory: %s. The host would come back "+
+			"outside its cluster, without ACLs or encryption. %s", strings.Join(dirs, ", "), problems.InMemoryRemedy)
+	}
 	running := Result{Running: true, Agent: h.agent.CLI}
 	switch {
 	case h.inForce(p) && h.DryRun:
