@@ -63,6 +63,8 @@ type Host struct {
 	DefaultAddrs func(ctx context.Context) []string
 	// AddedDomains asks the agent for those of `berth domain`. It may be nil.
 	AddedDomains func(ctx context.Context) []string
+	// Domain asks the agent for its domain, which is "" if it does not tell. It may be nil.
+	Domain func(ctx context.Context) string
 	// Recursors asks the agent for the upstreams that its configuration names. It may be nil.
 	Recursors func(ctx context.Context) []string
 	// Instances asks the agent for its advertised address, and for the addresses of its services. It may be nil.

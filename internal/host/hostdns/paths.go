@@ -49,6 +49,13 @@ const (
 	ManagerDropIn    = "/etc/NetworkManager/conf.d/zz-berth.conf"
 )
 
+// On Alpine, the script of BusyBox's udhcpc sources UdhcpcConf, which an installation makes source the hook.
+const (
+	UdhcpcScript   = "/usr/share/udhcpc/default.script"
+	UdhcpcConf     = "/etc/udhcpc/udhcpc.conf"
+	UdhcpcHookFile = "/etc/udhcpc/berth.sh"
+)
+
 // DhcpcdHookFiles are in the directories that distributions have for dhcpcd's hooks, and come before 20-resolv.conf.
 var DhcpcdHookFiles = []string{
 	"/usr/lib/dhcpcd/dhcpcd-hooks/19-berth", "/lib/dhcpcd/dhcpcd-hooks/19-berth",
@@ -58,11 +65,12 @@ var DhcpcdHookFiles = []string{
 const (
 	DhcpcdOwn   = "/run/dhcpcd/berth-resolv.conf" // Debian's dhcpcd.service may write to no other directory of /run
 	DhclientOwn = "/run/berth-dhclient/resolv.conf"
+	UdhcpcOwn   = "/run/berth-udhcpc/resolv.conf"
 	ManagerOwn  = "/run/NetworkManager/resolv.conf"
 )
 
 // DivertedFiles have what network managers would write to resolv.conf without berth.
-var DivertedFiles = []string{DhcpcdOwn, DhclientOwn, ManagerOwn}
+var DivertedFiles = []string{DhcpcdOwn, DhclientOwn, UdhcpcOwn, ManagerOwn}
 
 // Two programs are called resolvconf. Debian's keeps a record for each interface and runs the scripts in UpdateDir.
 // openresolv reads OpenresolvConf and runs the scripts in /lib/resolvconf.

@@ -40,6 +40,10 @@ func Open(e *cli.Env) (h *hostdns.Host, ctx context.Context, stop func()) {
 			self, _ := e.Agent.Agent().Self(ctx) // no agent or no token: the files tell
 			return self.DebugConfig.DNSRecursors
 		}
+		h.Domain = func(ctx context.Context) string {
+			self, _ := e.Agent.Agent().Self(ctx) // no agent or no token: it does not tell
+			return self.DebugConfig.DNSDomain
+		}
 		h.DefaultAddrs = func(ctx context.Context) []string {
 			ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 			defer cancel()

@@ -45,7 +45,7 @@ func listBridges(ctx context.Context, h *hostdns.Host, future bool) (list []brid
 	var running []probe.Container
 	_ = probe.Inspect(ctx, h, "container", "-q", &running, probe.LocalEngine) // no engine: no containers
 	for _, n := range networks {
-		b := bridge{name: n.BridgeName(), label: n.Name, published: n.PublishedPorts(running)}
+		b := bridge{name: n.BridgeName(h), label: n.Name, published: n.PublishedPorts(running)}
 		switch n.Name {
 		case "bridge":
 			b.label = b.name
@@ -74,8 +74,8 @@ func listBridges(ctx context.Context, h *hostdns.Host, future bool) (list []brid
 
 func bridgeNetworks(ctx context.Context, h *hostdns.Host) (networks []probe.Network) {
 	_ = probe.Inspect(ctx, h, "network", "-q", &networks, probe.LocalEngine) // no engine: no networks
-	slices.SortFunc(networks, func(a, b probe.Network) int { return strings.Compare(b.BridgeName(), a.BridgeName()) })
-	return slices.DeleteFunc(networks, func(n probe.Network) bool { return n.Driver != "bridge" || n.Internal })
+	slices.SortFunc(networks, func(a, b probe.Network) int { return strings.Compare(b.BridgeName(h), a.BridgeName(h)) })
+	return slices.DeleteFunc(networks, func(n probe.Network) bool { return n.Driver != "bridge" || n.Internal || n.IsIPv6Only() })
 }
 
 // freeAddr returns the highest free address of the subnet. Docker assigns the lowest.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth/internal/host/hostdns"
+	"berth/internal/host/hostdns/probe"
 	"berth/internal/host/hostdns/record"
 	"berth/internal/host/resolvconf"
 	"berth/internal/text/textfile"
@@ -17,6 +18,7 @@ import (
 // ContainerResolver is what containers in user-defined networks inherit from dockerd and from the host.
 type ContainerResolver struct {
 	domain string
+	file   string // the engine's configuration
 	daemon struct {
 		Servers []string `json:"dns"`
 		Search  []string `json:"dns-search"`
@@ -30,11 +32,11 @@ type ContainerResolver struct {
 
 // NewContainerResolver reads the host's files. domain is the catalog's.
 func NewContainerResolver(h *hostdns.Host, domain string) *ContainerResolver {
-	c := &ContainerResolver{domain: strings.Trim(domain, ".")}
+	c := &ContainerResolver{domain: strings.Trim(domain, "."), file: probe.DaemonJSON(h)}
 	if r, err := record.Load(h); err == nil {
 		c.record = *r
 	}
-	if data, err := os.ReadFile(h.Path(hostdns.DaemonJSON)); err != nil || textfile.DecodeJSON(data, &c.daemon) != nil {
+	if data, err := os.ReadFile(h.Path(c.file)); err != nil || textfile.DecodeJSON(data, &c.daemon) != nil {
 		c.daemon.Servers = record.InstalledDockerServers(h, &c.record) // the agent may not be allowed to read the file
 	}
 	if c.outdated = awaitsRestart(h, &c.record); c.outdated {
@@ -66,7 +68,7 @@ func (c *ContainerResolver) Unguarded(servers, search []string, started time.Tim
 				remedy + "Containers that start after Docker's next start need no such setting."
 		}
 		return "sends its queries through the host's resolver, so berth cannot tell it from the host",
-			remedy + "With Podman, or only macvlan or ipvlan networks, rename one of the two services."
+			remedy + "With Podman, or only macvlan, ipvlan or IPv6-only networks, rename one of the two services."
 	case !slices.ContainsFunc(servers, c.isHost):
 		return "", ""
 	}
@@ -88,7 +90,7 @@ func (c *ContainerResolver) searchRemedy(search []string, started time.Time) str
 	switch {
 	case len(search) > 0:
 	case len(c.daemon.Search) > 0:
-		search, where = c.daemon.Search, "dns-search of "+hostdns.DaemonJSON+", restart dockerd, and "+restart
+		search, where = c.daemon.Search, "dns-search of "+c.file+", restart dockerd, and "+restart
 	case started.After(c.record.Installed) && started.Before(c.record.SearchUpdated):
 		return "A container keeps the search list with which it started: " + restart
 	default:

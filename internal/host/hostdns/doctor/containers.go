@@ -27,13 +27,17 @@ func (d *doctor) docker(ctx context.Context) {
 	if !d.h.Exists("/etc/docker") && !d.f.Docker0.IsValid() {
 		return
 	}
-	if _, err := os.ReadFile(d.h.Path(hostdns.DaemonJSON)); errors.Is(err, fs.ErrPermission) {
+	file := probe.DaemonJSON(d.h)
+	if file != hostdns.DaemonJSON && !probe.DockerIsSnap(d.h) {
+		defer d.warningsAreNotes() // the file is the administrator's, and containers resolve names with what it has
+	}
+	if _, err := os.ReadFile(d.h.Path(file)); errors.Is(err, fs.ErrPermission) {
 		d.note("sudo berth host doctor", "no container was examined: %v", err)
 		return
 	}
 	servers, options, err := probe.DockerServers(d.h)
 	if err != nil {
-		d.add(hostdns.Bad, "repair the file, dockerd will not start with it", "%s: %v", hostdns.DaemonJSON, err)
+		d.add(hostdns.Bad, "repair the file, dockerd will not start with it", "%s: %v", file, err)
 		return
 	}
 	berth := func(text string) bool {
@@ -51,7 +55,7 @@ func (d *doctor) docker(ctx context.Context) {
 		if d.r == nil {
 			fix = "berth host install"
 		}
-		d.note(fix, "containers do not ask berth on the default bridge: %s has no dns", probe.DaemonJSON(d.h))
+		d.note(fix, "containers do not ask berth on the default bridge: %s has no dns", file)
 	case !expected:
 		// Other servers than the installed one are a choice, or a difference from the record.
 		installed := d.r != nil && d.r.Wrote(hostdns.DaemonJSON) && slices.Equal(servers, record.InstalledDockerServers(d.h, d.r))
@@ -61,7 +65,7 @@ func (d *doctor) docker(ctx context.Context) {
 			Kind: problems.KindContainerDNS, Note: !installed || !d.f.Docker0.IsValid(),
 		})
 	case n > 1:
-		d.add(hostdns.Warn, "leave only berth's address in dns of "+hostdns.DaemonJSON,
+		d.add(hostdns.Warn, "leave only berth's address in dns of "+file,
 			"containers ask %s: musl asks all at once, and a \"no such name\" may win", strings.Join(servers, ", "))
 	default:
 		d.engineRestarted(ctx, servers[0])
@@ -69,9 +73,15 @@ func (d *doctor) docker(ctx context.Context) {
 	d.containers(ctx, expected)
 	for _, o := range options {
 		if strings.HasPrefix(o, "ndots:") && o != "ndots:0" && (expected || d.view == asText) {
-			d.add(hostdns.Warn, "take it out of dns-opts in "+hostdns.DaemonJSON,
+			d.add(hostdns.Warn, "take it out of dns-opts in "+file,
 				"dns-opts %s lets a catalog service shadow a container of the same name outside Compose projects", o)
 		}
+	}
+}
+
+func (d *doctor) warningsAreNotes() {
+	for i, f := range d.out {
+		d.out[i].Note = f.Note || f.Level == hostdns.Warn
 	}
 }
 
@@ -103,7 +113,7 @@ func (d *doctor) engineRestarted(ctx context.Context, server string) {
 		d.add(hostdns.Fine, "", "%s", names)
 		return
 	}
-	d.note("systemctl restart docker, unless you did since the installation",
+	d.note(probe.RestartDocker(d.h)+", unless you did since the installation",
 		"%s, but no dockerd was seen that has read it", names)
 }
 
@@ -124,7 +134,7 @@ func (d *doctor) containers(ctx context.Context, expected bool) {
 	}
 	if why := e.BypassWarning(); why != "" && expected {
 		f := hostdns.Finding{Level: hostdns.Warn, Note: true, Kind: problems.KindContainerDNS, Text: why, Fix: "give each of them --dns"}
-		if cutOff := e.CutOff(); len(cutOff) > 0 {
+		if cutOff := slices.DeleteFunc(e.CutOff(), e.LacksIPv4); len(cutOff) > 0 { // those get a query each
 			f.Level, f.Note, f.Text = hostdns.Bad, false, why+", so these have no DNS: "+probe.ContainerNames(cutOff)
 			f.Fix += "; or " + reinstall + ", which says what a restart of Docker would stop"
 		}
@@ -209,7 +219,10 @@ func inNetnsOf(h *hostdns.Host, c probe.Container, f func()) error {
 func unanswered(e probe.Engine, c probe.Container, server string) hostdns.Finding {
 	f := hostdns.Finding{Level: hostdns.Bad, Kind: problems.KindFirewallDNS, Text: server + " does not answer these containers",
 		Fix: "check that the firewall, and dns_config.allow_from if it is set, admit their queries"}
-	if e.Attached(c, probe.Network.BypassesHost) {
+	if e.LacksIPv4(c) {
+		f.Text = "berth's address in daemon.json is IPv4, so these containers on IPv6-only networks have no DNS"
+	}
+	if e.Attached(c, probe.Network.BypassesHost) || e.LacksIPv4(c) {
 		f.Kind, f.Fix = problems.KindContainerDNS, "give each of them --dns; or "+reinstall+", which says what a restart of Docker would stop"
 	}
 	return f

@@ -42,7 +42,7 @@ func StopWarning(ctx context.Context, h *hostdns.Host, api uint16) string {
 		who = append(who, "running containers ("+probe.ContainerNames(dependents)+")")
 	}
 	if only(defaults) {
-		who = append(who, "new containers ("+hostdns.DaemonJSON+")")
+		who = append(who, "new containers ("+probe.DaemonJSON(h)+")")
 	}
 	if who == nil {
 		return ""

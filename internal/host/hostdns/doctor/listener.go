@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"berth/internal/host/hostdns"
@@ -86,6 +87,9 @@ func (d *doctor) selfTest(ctx context.Context) {
 	}
 	const catalogProbes = 2 // by UDP and TCP; those of outside names follow
 	probes := probe.SelfTest(limited, at, d.o.Target(), external)
+	if !probes[0].Ok && d.otherDomain(ctx) {
+		return
+	}
 	for i, p := range probes {
 		f := hostdns.Finding{Level: p.Level(), Text: "berth at " + at.String() + ", " + p.Name + ": " + p.Detail,
 			Fix: "start the agent if `berth status` finds none; else see its log", Kind: problems.KindHostCatalog, Note: !p.Must}
@@ -97,6 +101,20 @@ func (d *doctor) selfTest(ctx context.Context) {
 	if probes[0].Ok {
 		d.hostLookup(ctx)
 	}
+}
+
+// otherDomain reports whether the agent has another domain than the installation, and adds that finding.
+func (d *doctor) otherDomain(ctx context.Context) bool {
+	if d.r == nil || d.h.Domain == nil {
+		return false
+	}
+	domain := strings.ToLower(strings.Trim(d.h.Domain(ctx), "."))
+	if domain == "" || domain == d.o.Domain {
+		return false
+	}
+	d.add(hostdns.Bad, reinstall+", then restart the containers that use short names",
+		"the agent's domain is %s, but this host's resolver is set up for %s", domain, d.o.Domain)
+	return true
 }
 
 // hadExternal reports whether the test name resolved at the installation.

@@ -33,7 +33,7 @@ func awaitsRestart(h *hostdns.Host, r *record.Record) bool {
 
 // dockerConfigured is the latest time at which daemon.json can have got berth's address. r may be nil.
 func dockerConfigured(h *hostdns.Host, r *record.Record) (at time.Time) {
-	st, err := os.Stat(h.Path(hostdns.DaemonJSON))
+	st, err := os.Stat(h.Path(probe.DaemonJSON(h)))
 	if err == nil {
 		at = st.ModTime()
 	}
@@ -134,7 +134,7 @@ func (d *doctor) notRestarted(ctx context.Context) {
 		return
 	}
 	d.out = append(d.out, hostdns.Finding{Level: hostdns.Warn, Kind: problems.KindDockerRestart,
-		Text: "dockerd has not restarted since " + hostdns.DaemonJSON + " names berth, and reads that only when it starts",
+		Text: "dockerd has not restarted since " + probe.DaemonJSON(d.h) + " names berth, and reads that only when it starts",
 		Fix:  "restart Docker. " + probe.RestartEffect(ctx, d.h) + " Run: " + probe.RestartDocker(d.h)})
 }
 

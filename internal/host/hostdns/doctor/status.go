@@ -205,7 +205,7 @@ func inMusl(s resolvconf.File, name string) string {
 func (s *report) inDocker(name string) string {
 	servers, _, err := probe.DockerServers(s.h)
 	if err != nil {
-		return fmt.Sprintf("%s: %v", hostdns.DaemonJSON, err)
+		return fmt.Sprintf("%s: %v", probe.DaemonJSON(s.h), err)
 	}
 	if len(servers) > 0 {
 		return fmt.Sprintf("user networks: a container called %s, then %s alone, at %s; default bridge: at %s",

@@ -78,20 +78,11 @@ func (p *plan) namesBerth(servers []string) bool {
 }
 
 // checkEngine says why the running dockerd would not use the servers in file.
-func (p *plan) checkEngine(file string) (err error) {
-	for _, d := range probe.Dockerds(p.h) {
-		args := d.Args
-		other := probe.OptionOf(args, "--config-file")
-		switch {
-		case other != "" && other != file:
-			err = fmt.Errorf("dockerd reads %s instead of %s: put \"dns\" into that file yourself", other, file)
-		case probe.OptionOf(args, "--dns") != "":
-			return fmt.Errorf("dockerd runs with the option --dns, and would not start if %s had dns too: remove the option from its command line", file)
-		default:
-			return nil
-		}
+func (p *plan) checkEngine(file string) error {
+	if d, ok := probe.HostDockerd(p.h); ok && probe.OptionOf(d.Args, "--dns") != "" {
+		return fmt.Errorf("dockerd runs with the option --dns, and would not start if %s had dns too: remove the option from its command line", file)
 	}
-	return err
+	return nil
 }
 
 // hasDockerValidate tells whether dockerd can check its configuration, as it can from version 23.

@@ -97,8 +97,8 @@ func awaitRelease(ctx context.Context, h *hostdns.Host, addrs []netip.AddrPort) 
 	}
 	if len(free) > 0 {
 		h.Printf("Warning: berth gave port 53 back, and nothing answers at %v. Programs and "+
-			"containers that ask there have no DNS until you start the former program (for example: "+
-			"systemctl enable --now dnsmasq). For berth to answer instead, delete port-53-holders in "+
+			"containers that ask there have no DNS until you start the former program, such as dnsmasq, "+
+			"and enable it for the next boot. For berth to answer instead, delete port-53-holders in "+
 			"its data directory.\n", free)
 	}
 }

@@ -3,6 +3,7 @@ package install
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -76,6 +77,9 @@ const serversOnlyHook = hostdns.Marker + "\n" + saveUpstreams + `make_resolv_con
 `
 
 func (p *plan) hookDhclient() error {
+	if !hostfile.IsDir(p.h.Path(filepath.Dir(hostdns.DhclientHookFile))) {
+		return nil
+	}
 	text := dhclientHook
 	if old := p.f.old.Change(hostdns.DhclientHookFile); old.Path != "" && !strings.Contains(string(old.After.Data), "berth_divert") {
 		text = serversOnlyHook
@@ -91,6 +95,25 @@ func (p *plan) hookDhcpcd() error {
 		}
 	}
 	return nil
+}
+
+// udhcpcHook has the script write its file elsewhere, and diverts that when the script ends. So NO_DNS keeps working, and
+// the hook yields to an administrator's RESOLV_CONF.
+const udhcpcHook = dhcpHookHead + `if [ "$RESOLV_CONF" = ` + hostdns.ResolvConfPath + ` ] && berth_has_resolv_conf; then
+	RESOLV_CONF=/run/berth-udhcpc.$$
+	trap '[ ! -s "$RESOLV_CONF" ] || berth_divert ` + hostdns.UdhcpcOwn + ` <"$RESOLV_CONF"; rm -f "$RESOLV_CONF"' EXIT
+fi
+`
+
+// hookUdhcpc plans the hook if udhcpc has a script like Alpine's, which sources a configuration file. A missing hook must not
+// end that script, since the host would get no address.
+func (p *plan) hookUdhcpc() error {
+	script, _ := os.ReadFile(p.h.Path(hostdns.UdhcpcScript)) // most hosts have none
+	if !strings.Contains(string(script), filepath.Base(hostdns.UdhcpcConf)) {
+		return nil
+	}
+	return errors.Join(p.write(hostdns.UdhcpcHookFile, udhcpcHook, hostfile.ModeFile),
+		p.extend(hostdns.UdhcpcConf, fmt.Sprintf("[ ! -r %s ] || . %[1]s\n", hostdns.UdhcpcHookFile)))
 }
 
 const hookHead = "#!/bin/sh\n" + hostdns.Marker + "\n" + saveUpstreams

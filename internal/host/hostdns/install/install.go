@@ -26,6 +26,18 @@ const pollEvery = 100 * time.Millisecond
 // Install makes berth the host's resolver, or repairs and upgrades an installation. It changes nothing before the agent has
 // answered and the user has agreed. When the host does not resolve names afterwards, it undoes that and returns ErrRolledBack.
 func Install(ctx context.Context, h *hostdns.Host, o Options) error {
+	for {
+		if err := awaitTurn(ctx, h, o); err != nil {
+			return err
+		}
+		if err := planAndApply(ctx, h, o); !errors.Is(err, errOvertaken) {
+			return err
+		}
+		h.Printf("Starting again, because %v.\n", errOvertaken)
+	}
+}
+
+func planAndApply(ctx context.Context, h *hostdns.Host, o Options) error {
 	f, err := prepare(h, &o)
 	if err != nil {
 		return err
@@ -175,6 +187,9 @@ func (p *plan) apply(ctx context.Context, names []string) error {
 		return err
 	}
 	defer unlock()
+	if p.isOvertaken() {
+		return errOvertaken
+	}
 	if p.f.old == nil {
 		_ = os.Remove(p.h.Path(hostdns.UpstreamsCopy)) // an earlier release leaves it behind when it uninstalls
 	}
@@ -209,7 +224,7 @@ func (p *plan) applyAndUnlock(ctx context.Context, names []string, unlock func()
 	p.showResult(written)
 	if retired.r.Wrote(hostdns.DaemonJSON) {
 		h.Println(probe.RestartEffect(ctx, h))
-		h.Println("Containers keep their server until you run: systemctl restart docker")
+		h.Println("Containers keep their server until you run: " + probe.RestartDocker(h))
 	}
 	if old := p.f.old; old != nil && r.SearchUpdated != old.SearchUpdated {
 		h.Println("A running container keeps its search list: restart those of Compose projects.")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/netip"
-	"path/filepath"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/hostfile"
@@ -37,16 +36,19 @@ func newPlan(h *hostdns.Host, o Options, f *facts) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch err = p.resolver(); {
-	case err != nil:
-	case o.Docker && probe.DockerIsSnap(h):
-		err = p.snapDocker()
-	case o.Docker:
-		if err = p.dockerIfReachable(); err != nil && o.Mode != hostdns.Docker {
-			err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)
-		}
-	default:
+	if err := p.resolver(); err != nil {
+		return p, err
+	}
+	switch file := probe.DaemonJSON(h); {
+	case !o.Docker:
 		p.noteContainers()
+	case file != hostdns.DaemonJSON:
+		err = p.dockerByHand(file)
+	default:
+		err = p.dockerIfReachable()
+	}
+	if err != nil && o.Mode != hostdns.Docker {
+		err = fmt.Errorf("%w; --no-docker leaves containers as they are", err)
 	}
 	return p, err
 }
@@ -146,10 +148,10 @@ func (p *plan) plainFile() error {
 	if err := p.writeResolvConf(); err != nil {
 		return err
 	}
-	if live == "" && hostfile.IsDir(p.h.Path(filepath.Dir(hostdns.DhclientHookFile))) {
-		return p.hookDhclient()
+	if live != "" {
+		return nil
 	}
-	return nil
+	return errors.Join(p.hookDhclient(), p.hookUdhcpc())
 }
 
 const managerDropIn = hostdns.Marker + "\n# berth follows " + hostdns.ManagerOwn + ".\n[main]\nrc-manager=unmanaged\n"

@@ -12,7 +12,9 @@ import (
 )
 
 // extendedFiles are the administrator's, to which an installation appends.
-var extendedFiles = []string{hostdns.ResolvconfDefaults, hostdns.ResolvconfHead, hostdns.ResolvconfTail, hostdns.OpenresolvConf}
+var extendedFiles = []string{
+	hostdns.ResolvconfDefaults, hostdns.ResolvconfHead, hostdns.ResolvconfTail, hostdns.OpenresolvConf, hostdns.UdhcpcConf,
+}
 
 // resolvconf makes resolvconf write berth's address into resolv.conf, as the first one since it is on the loopback.
 func (p *plan) resolvconf() error {

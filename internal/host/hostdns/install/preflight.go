@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -95,7 +96,7 @@ func (p *plan) preflight(ctx context.Context) (names []string, err error) {
 			return nil, fmt.Errorf("mode %s needs %s, which is not installed", o.Mode, c.Do()[0])
 		}
 	}
-	if err := p.checkOutput(ctx); err != nil {
+	if err := cmp.Or(probe.CheckMovedSidecar(ctx, h), p.checkOutput(ctx)); err != nil {
 		return nil, err
 	}
 	external := probe.ExternalNow(ctx, h, o.TestName)

@@ -26,6 +26,34 @@ const (
 // ErrIncomplete means that a change has failed, and so has a part of its rollback.
 var ErrIncomplete = errors.New("rolling back is not complete")
 
+var errOvertaken = errors.New("another process has installed or uninstalled meanwhile")
+
+// awaitTurn lets an unfinished change end before an installation looks at the host. What a killed command has left is
+// rolled back if the watcher is about to do that. Without a watcher, the installation repairs it.
+func awaitTurn(ctx context.Context, h *hostdns.Host, o Options) error {
+	if r, err := record.Load(h); err != nil || r.Phase == record.PhaseInstalled || o.DryRun || o.Mode == hostdns.Print {
+		return nil
+	}
+	unlock, err := record.Lock(ctx, h)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if h.EUID() == 0 && h.Exists(hostdns.WatchDir) {
+		_, _ = Resume(h) // the installation repairs what is left
+	}
+	return nil
+}
+
+// isOvertaken reports whether the plan is based on an installation that has come or gone since. The caller holds the lock.
+func (p *plan) isOvertaken() bool {
+	now, _ := record.Load(p.h) // an unreadable record is as good as none
+	if now == nil || p.f.old == nil {
+		return now != p.f.old
+	}
+	return now.Phase != p.f.old.Phase
+}
+
 // transact makes r the record if change succeeds, and rolls back otherwise. The caller holds the lock.
 func (p *plan) transact(r *record.Record, change func() error) (err error) {
 	h := p.h

@@ -77,7 +77,7 @@ func Uninstall(ctx context.Context, h *hostdns.Host, dryRun, force bool) error {
 	if err := record.CheckUnrecorded(h); err != nil {
 		return err
 	}
-	released := !warnOfSnap(h) && releaseOwnAddr(ctx, h, r)
+	released := !warnOfSettingByHand(h) && releaseOwnAddr(ctx, h, r)
 	h.Printf("Uninstalled, mode %s.\n", r.Mode)
 	if !released && (r.Wrote(hostdns.DaemonJSON) || r.Wrote(hostdns.StandbyUnit)) {
 		adviseOnContainers(ctx, h, r)

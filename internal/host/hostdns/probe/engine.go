@@ -1,7 +1,6 @@
 package probe
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -37,14 +35,19 @@ func Dockerds(h *hostdns.Host) (found []Dockerd) {
 	}
 	list, _ := filepath.Glob(h.Path("/proc/[0-9]*/cmdline"))
 	for _, name := range list {
-		line, _ := os.ReadFile(name) // a process that has ended has none
-		d := Dockerd{filepath.Dir(name), strings.Split(string(line), "\x00")}
-		if filepath.Base(d.Args[0]) == "dockerd" && OptionOf(d.Args, "--bridge") == "" &&
-			namespaces(d.dir) == namespaces(h.Path("/proc/self")) {
+		d, ok := readDockerd(filepath.Dir(name))
+		if ok && OptionOf(d.Args, "--bridge") == "" && namespaces(d.dir) == namespaces(h.Path("/proc/self")) {
 			found = append(found, d)
 		}
 	}
 	return found
+}
+
+// readDockerd reads a directory of /proc, and reports whether that process is a dockerd.
+func readDockerd(dir string) (_ Dockerd, ok bool) {
+	line, _ := os.ReadFile(dir + "/cmdline") // a process that has ended has none
+	d := Dockerd{dir, strings.Split(string(line), "\x00")}
+	return d, filepath.Base(d.Args[0]) == "dockerd"
 }
 
 // Age is the time since the process started.
@@ -62,13 +65,6 @@ type Engine struct {
 	Containers []Container
 }
 
-type Network struct {
-	ID, Name, Driver string
-	Internal         bool
-	Options          map[string]string
-	Containers       map[string]struct{ IPv4Address netip.Prefix }
-}
-
 type Container struct {
 	Name           string
 	ResolvConfPath string
@@ -77,6 +73,8 @@ type Container struct {
 		Pid       int // 0: not running
 		StartedAt time.Time
 	}
+	Config     struct{ Labels map[string]string }
+	Mounts     []struct{ Source, Destination string }
 	HostConfig struct {
 		DNS           []string
 		RestartPolicy struct{ Name string }
@@ -116,21 +114,6 @@ func Inspect(ctx context.Context, h *hostdns.Host, kind, listFlags string, into 
 		return errors.Join(err, bad)
 	}
 	return nil
-}
-
-// BypassesHost reports whether the network's traffic goes straight to the LAN, never to docker0.
-func (n Network) BypassesHost() bool {
-	return !n.Internal && (n.Driver == "macvlan" || n.Driver == "ipvlan")
-}
-
-func (n Network) external() bool { return !n.Internal && n.Driver != "null" }
-
-// Attached reports whether c is on a network of the given kind.
-func (e Engine) Attached(c Container, kind func(Network) bool) bool {
-	return slices.ContainsFunc(e.networks, func(n Network) bool {
-		_, on := c.NetworkSettings.Networks[n.Name]
-		return on && kind(n)
-	})
 }
 
 // Running lists the running containers that can use a DNS server and do not mount the host's
@@ -189,29 +172,6 @@ func IsProbed(ip netip.Addr) bool { return ip.Is4() && !ip.IsLoopback() && socke
 // LocalEngine overrides DOCKER_HOST and the context, which may name another host's engine.
 const LocalEngine = "--host=unix:///var/run/docker.sock"
 
-func (n Network) PublishedPorts(running []Container) (ports []uint16) {
-	for _, c := range running {
-		if _, attached := c.NetworkSettings.Networks[n.Name]; !attached {
-			continue
-		}
-		for _, bindings := range c.NetworkSettings.Ports {
-			for _, b := range bindings {
-				port, _ := strconv.ParseUint(b.HostPort, 10, 16)
-				ports = append(ports, uint16(port))
-			}
-		}
-	}
-	return ports
-}
-
-const bridgeNameOption = "com.docker.network.bridge.name"
-
-func (n Network) HasDefaultBridgeName() bool { return n.Options[bridgeNameOption] == "" }
-
-func (n Network) BridgeName() string {
-	return cmp.Or(n.Options[bridgeNameOption], "br-"+n.ID[:min(len(n.ID), 12)])
-}
-
 // OptionOf is the value of an option in a command line, or "".
 func OptionOf(args []string, name string) string {
 	for i, a := range args {
@@ -233,27 +193,6 @@ func ContainerDNS(h *hostdns.Host) (_ netip.AddrPort, ok bool) {
 	}
 	ip, _ := netip.ParseAddr(servers[0])
 	return netip.AddrPortFrom(ip, h.DNSPort()), IsProbed(ip)
-}
-
-// CutOff lists the containers that a server on this host in daemon.json leaves without DNS.
-func (e Engine) CutOff() []Container {
-	return slices.DeleteFunc(slices.Clone(e.Containers), func(c Container) bool {
-		return len(c.HostConfig.DNS) > 0 || !e.Attached(c, Network.BypassesHost)
-	})
-}
-
-// BypassWarning names the networks that cannot reach docker0, or is "".
-func (e Engine) BypassWarning() string {
-	var names []string
-	for _, n := range e.networks {
-		if n.BypassesHost() {
-			names = append(names, "the "+n.Driver+" network "+n.Name)
-		}
-	}
-	if names == nil {
-		return ""
-	}
-	return "containers on " + strings.Join(names, " and ") + " cannot reach this host's addresses"
 }
 
 // DockerServers are the servers and options for containers in daemon.json.

@@ -26,14 +26,16 @@ func Differences(h *hostdns.Host, r *Record) []string {
 	return out
 }
 
-// Difference says how a file departs from the change, or "". In a JSON file and in resolvconf's head, only berth's values count.
+// Difference says how a file departs from the change, or "". In a JSON file, in resolvconf's head and in udhcpc's
+// configuration, only berth's values count.
 func (c Change) Difference(now hostfile.Entry) string {
+	shared := c.Path == hostdns.ResolvconfHead || c.Path == hostdns.UdhcpcConf
 	switch {
 	case now.Kind == hostfile.Absent:
 		return c.Path + " is gone"
 	case now.Kind == hostfile.Symlink:
 		return c.Path + " is a link to " + now.Target + " now"
-	case hostfile.Hash(now.Data) == c.SHA256, c.Path == hostdns.ResolvconfHead && bytes.Contains(now.Data, c.Appended()):
+	case hostfile.Hash(now.Data) == c.SHA256, shared && bytes.Contains(now.Data, c.Appended()):
 		return ""
 	}
 	_, changed, err := hostfile.Revert(now.Data, c.Pointers)

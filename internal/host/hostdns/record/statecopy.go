@@ -32,11 +32,10 @@ func Load(h *hostdns.Host) (*Record, error) {
 	if err == nil {
 		return r, nil
 	}
-	denied := errors.Is(err, fs.ErrPermission)
-	if !denied && !errors.Is(err, hostdns.ErrNotInstalled) {
+	if !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
-	if _, forContainers := probe.ContainerDNS(h); denied && (forContainers || markedFiles(h) != nil) {
+	if _, forContainers := probe.ContainerDNS(h); forContainers || markedFiles(h) != nil {
 		return nil, fmt.Errorf("%w: use sudo", ErrUnreadable)
 	}
 	return nil, hostdns.ErrNotInstalled
@@ -92,7 +91,7 @@ func markedFiles(h *hostdns.Host) (names []string) {
 		hostdns.ResolvConfPath, hostdns.DhclientHookFile, hostdns.ResolvedDropIn, hostdns.TrustAnchorFile,
 		hostdns.LinkUnit, hostdns.LinkDropIn, hostdns.ManagerDropIn,
 		hostdns.UpdateDir + "/berth", hostdns.ResolvconfDefaults, hostdns.ResolvconfTail, hostdns.OpenresolvHook, hostdns.OpenresolvConf,
-		hostdns.ResolvconfHead, hostdns.ResolvconfLastHook,
+		hostdns.ResolvconfHead, hostdns.ResolvconfLastHook, hostdns.UdhcpcConf, hostdns.UdhcpcHookFile,
 		hostdns.StandbyUnit, hostdns.StandbyWanted, hostdns.DockerDropIn, hostdns.WatchUnit,
 	}, hostdns.DhcpcdHookFiles...) {
 		if isMarked(h, name) {
@@ -113,7 +112,7 @@ func CheckUnrecorded(h *hostdns.Host) error {
 			"Run `echo nameserver ADDRESS >%s` with that server, and `systemctl restart tailscaled`", hostdns.TailscaleBackup)
 	}
 	if _, ok := probe.ContainerDNS(h); ok {
-		names = append(names, `"dns" of `+hostdns.DaemonJSON)
+		names = append(names, `"dns" of `+probe.DaemonJSON(h))
 	}
 	return fmt.Errorf("this host still resolves through berth, by an installation whose record is lost. Put %s back "+
 		"from the former data directory, and run `berth host uninstall`. Or remove berth's lines and comment from %s, "+

@@ -12,8 +12,8 @@ import (
 	"berth/internal/host/hostdns/record"
 )
 
-// dockerIfReachable plans daemon.json unless that would cut off macvlan or ipvlan containers: its
-// "dns" applies to all networks. Without "dns", Docker's embedded resolver asks the host's loopback
+// dockerIfReachable plans daemon.json unless that would cut off the containers of macvlan, ipvlan or IPv6-only
+// networks: its "dns" applies to all networks. Without "dns", Docker's embedded resolver asks the host's loopback
 // server from the host's namespace, so that only the default bridge goes without berth.
 func (p *plan) dockerIfReachable() error {
 	e, err := probe.InspectEngine(context.Background(), p.h)
