@@ -10,7 +10,8 @@ here=$(dirname "$0")
 prefix=${PREFIX:-/usr/local} destdir=${DESTDIR:-}
 unit=lib/systemd/system/berth.service
 manual=share/berth/manual.list # names the files of the manual, which differ between versions
-files="bin/berth $unit lib/systemd/system/berth-shutdown.service share/man/man1/berth.1
+files="bin/berth $unit lib/systemd/system/berth-shutdown.service lib/systemd/system/berth-podman.service
+	share/man/man1/berth.1
 	share/bash-completion/completions/berth share/zsh/site-functions/_berth share/fish/vendor_completions.d/berth.fish
 	share/berth/berth.yaml share/berth/defaults.yaml share/berth/service.sh
 	share/doc/berth/LICENSE share/doc/berth/THIRD-PARTY-LICENSES $manual"

@@ -14,6 +14,7 @@ fail() {
 }
 
 booted() { [ -d /run/systemd/system ]; }
+has_podman() { systemctl list-unit-files podman.socket 2>/dev/null | grep -q '^podman.socket'; }
 property() { systemctl show --value -p "$1" berth.service; }
 
 # Reports whether berth.service belongs to another installation.
@@ -52,6 +53,8 @@ configure() {
 	elif [ -e /var/snap/docker/current ]; then
 		echo "Docker's snap has no group docker, so berth cannot see its containers. Run as root:"
 		echo "  groupadd --system docker && usermod -aG docker berth && chgrp docker /run/docker.sock && systemctl restart berth"
+	elif has_podman; then
+		if [ "$action" = install ]; then systemctl --quiet --force enable "$prefix/lib/systemd/system/berth-podman.service"; fi
 	else
 		echo "There is no group docker. After installing Docker, run: usermod -aG docker berth && systemctl restart berth"
 	fi
@@ -133,8 +136,10 @@ remove)
 	done
 	if booted && [ "$(property LoadState)" = loaded ]; then systemctl stop berth.service; fi
 	systemctl --quiet disable berth.service 2>/dev/null || true # there may be no systemd, or no unit
-	systemctl stop berth-shutdown.service 2>/dev/null || true
-	systemctl --quiet disable berth-shutdown.service 2>/dev/null || true
+	for unit in berth-shutdown.service berth-podman.service; do
+		systemctl stop $unit 2>/dev/null || true
+		systemctl --quiet disable $unit 2>/dev/null || true
+	done
 	;;
 *) fail "usage: $0 install|upgrade|remove PREFIX" ;;
 esac

@@ -50,6 +50,7 @@ var (
 		"install.sh":                                "",
 		"lib/systemd/system/berth.service":          "/lib/systemd/system/berth.service",
 		"lib/systemd/system/berth-shutdown.service": "/lib/systemd/system/berth-shutdown.service",
+		"lib/systemd/system/berth-podman.service":   "/lib/systemd/system/berth-podman.service",
 		"share/berth/service.sh":                    "",
 		"share/doc/berth/CHANGELOG.md":              "/usr/share/doc/berth/changelog.gz",
 		"share/man/man1/berth.1":                    "/usr/share/man/man1/berth.1.gz",

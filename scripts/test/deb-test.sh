@@ -44,7 +44,7 @@ resolv=$(sh 'cat /etc/resolv.conf')
 sh 'getent group docker >/dev/null || groupadd -r docker'
 
 ok "dpkg -i" inside dpkg -i "/dist/$(basename "$deb")"
-ok "the units verify" inside systemd-analyze verify /lib/systemd/system/berth.service /lib/systemd/system/berth-shutdown.service
+ok "the units verify" inside systemd-analyze verify /lib/systemd/system/berth{,-shutdown}.service
 ok "every file is as packed" sh 'cd / && md5sum -c --quiet /var/lib/dpkg/info/berth.md5sums'
 ok "the service is enabled" inside systemctl is-enabled berth
 soon "the service runs" inside systemctl is-active berth

@@ -29,7 +29,7 @@ func (l *Lab) UseDebian13() {
 
 // UsePodman gives later hosts Debian 13 with Podman, and without Docker.
 func (l *Lab) UsePodman() {
-	l.use(podman, "podman", "podman,runc,netavark,aardvark-dns,nftables,catatonit,curl")
+	l.use(podman, "podman", "podman,crun,netavark,aardvark-dns,nftables,catatonit,curl")
 }
 
 func (l *Lab) use(s system, name, packages string) {
