@@ -156,7 +156,9 @@ func (s *state) handle(m any, now time.Time) {
 }
 
 func (s *state) engineConnected(m connected, now time.Time) {
-	if s.engineID != "" && m.info.ID != "" && m.info.ID != s.engineID && len(s.records) > 0 {
+	otherID := s.engineID != "" && m.info.ID != "" && m.info.ID != s.engineID
+	stillPodman := m.info.Podman && (s.info.Podman || s.info.ID == "") // which makes up an ID for each request
+	if otherID && !stillPodman && len(s.records) > 0 {
 		s.holdUntil = now.Add(engineHold)
 		s.log.Warn("another docker engine answers, waiting before the services of containers that it does not know are removed",
 			"engine", m.info.ID, "before", s.engineID, "wait", engineHold)

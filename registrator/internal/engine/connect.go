@@ -94,7 +94,8 @@ func dialUnix(path string) error {
 	}
 	defer func() { _ = syscall.Close(fd) }() // nothing was written
 	if err := syscall.Connect(fd, &syscall.SockaddrUnix{Name: path}); err != nil {
-		return &os.PathError{Op: "connect", Path: path, Err: err}
+		target, _ := os.Readlink(path) // podman-docker makes Docker's socket a link to Podman's
+		return &os.PathError{Op: "connect", Path: cmp.Or(target, path), Err: err}
 	}
 	return nil
 }
@@ -102,9 +103,14 @@ func dialUnix(path string) error {
 // Remedy says what the operator can do about err; "" when that is not known.
 func Remedy(err error) string {
 	text := err.Error()
+	denied := errors.Is(err, fs.ErrPermission) || strings.Contains(text, "permission denied")
 	switch {
-	case errors.Is(err, fs.ErrPermission) || strings.Contains(text, "permission denied"):
+	case denied && strings.Contains(text, podmanSocket):
+		return "run the agent as root; or, for berth's service, run `systemctl enable --now berth-podman`"
+	case denied:
 		return "run the agent in the group that owns the socket (docker) or as root"
+	case strings.Contains(text, podmanSocket) && (errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, os.ErrNotExist)):
+		return "start podman.socket"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "start dockerd"
 	case errors.Is(err, os.ErrNotExist) || strings.Contains(text, "Cannot connect") || strings.Contains(text, "no such file"):

@@ -63,13 +63,16 @@ const fromDefault = "default"
 // ErrNoSocket means that the host has no engine at all.
 var ErrNoSocket = errors.New("no engine's socket exists on this host")
 
+// podmanSocket is that of rootful Podman, which only root may open.
+const podmanSocket = "/run/podman/podman.sock"
+
 func sockets(cfg *Options) []string {
 	out := []string{"/var/run/docker.sock", "/tmp/docker.sock"}
 	run := cfg.Getenv("XDG_RUNTIME_DIR")
 	if run != "" {
 		out = append(out, filepath.Join(run, "docker.sock"))
 	}
-	out = append(out, "/run/podman/podman.sock")
+	out = append(out, podmanSocket)
 	if run != "" {
 		out = append(out, filepath.Join(run, "podman", "podman.sock"))
 	}

@@ -168,6 +168,9 @@ func toSocket(ip, port, proto string) labels.Socket {
 func toState(s *container.State) State {
 	out := State{Status: s.Status, Running: s.Running, Paused: s.Paused, Restarting: s.Restarting,
 		Dead: s.Dead, ExitCode: s.ExitCode, PID: s.Pid, OOMKilled: s.OOMKilled, StartError: s.Error}
+	if s.Status == "running" && !s.Running { // as Podman says it from 5.6 on
+		out.Status = podmanStopping
+	}
 	if s.Health != nil && s.Health.Status != "none" {
 		out.Health = s.Health.Status
 		if n := len(s.Health.Log); n > 0 && s.Health.Log[n-1] != nil {

@@ -66,10 +66,13 @@ func toBridge(pool network.IPAMConfig) (b berth.Bridge, ok bool) {
 	if part, err := netip.ParsePrefix(pool.IPRange); err == nil {
 		b.Range = part.Masked()
 	}
-	// Docker leaves out a gateway that it has chosen itself, and some versions add a prefix length.
+	// Some versions of Docker add a prefix length to the gateway, and some leave out one that they have chosen themselves.
+	// That is the first address of the range, unless it is the address of the subnet.
 	gateway, _, _ := strings.Cut(pool.Gateway, "/")
 	if b.Gateway, err = netip.ParseAddr(gateway); err != nil {
-		b.Gateway = b.Range.Addr().Next()
+		if b.Gateway = b.Range.Addr(); b.Gateway == b.Subnet.Addr() {
+			b.Gateway = b.Gateway.Next()
+		}
 	}
 	return b, true
 }
