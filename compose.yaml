@@ -34,6 +34,7 @@ x-agent: &agent
 x-client: &client
   <<: *agent
   user: "0:0" # the group of Docker's socket differs from host to host
+  userns_mode: host # with userns-remap, root in the container is not the host's
   security_opt: [label=disable] # SELinux would deny Docker's socket
 
 x-app: &app

@@ -27,6 +27,7 @@ services:
       BERTH_REGISTRATOR_CONSTRAINT: label(berth.stack)=mysql-standby # only this stack; you do not need this line
       BERTH_REGISTRATOR_ADDRESS_MODE: internal
     user: "0:0" # the group of Docker's socket differs from host to host
+    userns_mode: host # with userns-remap, root in the container is not the host's
     security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["/var/run:/var/run:ro"]
     networks: {default: {ipv4_address: 10.21.6.53}}

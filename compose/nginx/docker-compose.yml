@@ -17,6 +17,7 @@ services:
     command: agent -config-file /etc/berth/berth.yaml
     restart: unless-stopped
     user: "0:0" # the group of Docker's socket differs from host to host
+    userns_mode: host # with userns-remap, root in the container is not the host's
     security_opt: [label=disable] # SELinux would deny Docker's socket
     volumes: ["./berth.yaml:/etc/berth/berth.yaml:ro", "/var/run:/var/run:ro"]
     ports: ["127.0.0.1:21501:8500", "127.0.0.1:21700:8600/udp", "127.0.0.1:21700:8600/tcp"]

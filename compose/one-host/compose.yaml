@@ -19,6 +19,7 @@ services:
       BERTH_DNS_CONFIG_HOLD_LAST_HEALTHY: 1m
     network_mode: host
     user: "0:0" # may read Docker's socket on every host
+    userns_mode: host # with userns-remap, root in the container is not the host's
     security_opt: [label=disable] # SELinux would deny Docker's socket
     restart: unless-stopped
     volumes:
@@ -47,6 +48,7 @@ services:
     profiles: [get]
     entrypoint: [/webapp, -get]
     network_mode: host
+    userns_mode: host # which the host's network needs with userns-remap
     dns: 127.0.0.1
 
 volumes:

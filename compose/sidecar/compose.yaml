@@ -15,14 +15,17 @@ services:
     command: sidecar
     network_mode: host
     user: "0:0" # may read Docker's socket on every host
+    userns_mode: host # with userns-remap, root in the container is not the host's
     security_opt: [label=disable] # SELinux would deny Docker's socket
     restart: unless-stopped
     environment: [BERTH_JOIN_TOKEN, BERTH_SERVER] # if they are set, they take the place of `berth init -join`
+    labels: {berth.root: "${BERTH_ROOT:-}"} # tells `berth host install` that the directories have moved
     volumes:
-      # The package's directories, which outlast the container and `docker compose down -v`.
-      - /etc/berth:/etc/berth
-      - /var/lib/berth:/var/lib/berth
-      - /var/backups/berth:/var/backups/berth
+      # The package's directories, which outlast the container and `docker compose down -v`. If the host has them in
+      # memory, as Unraid does, set BERTH_ROOT in .env to a directory on a disk: docs/reference/platforms.md#unraid.
+      - ${BERTH_ROOT:-}/etc/berth:/etc/berth
+      - ${BERTH_ROOT:-}/var/lib/berth:/var/lib/berth
+      - ${BERTH_ROOT:-}/var/backups/berth:/var/backups/berth
       # Docker's socket. It is the directory, because a restarted dockerd creates a new socket.
       - /var/run:/var/run:ro
       # The standby's socket, and the host's DNS servers. Docker's own resolv.conf would name only berth itself.

@@ -29,7 +29,7 @@ start_agent() {
 	local socket
 	socket=$(docker context inspect -f '{{.Endpoints.docker.Host}}')
 	quietly docker network create "$net"
-	quietly docker run -d --name "$agent" --network "$net" -p 127.0.0.1::8500 --security-opt label=disable \
+	quietly docker run -d --name "$agent" --network "$net" -p 127.0.0.1::8500 --security-opt label=disable --userns host \
 		-v "$PWD/bin/berth:/berth:ro" -v "${socket#unix://}:/var/run/docker.sock" --entrypoint /berth "$image" \
 		agent -dev -ui -node demo -client 0.0.0.0 -dns-port 53 -docker-internal -docker-constraint "label(berth.stack)=$$"
 	until_ok "the agent is ready" berth health
