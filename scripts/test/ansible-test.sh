@@ -4,7 +4,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 command -v ansible-playbook >/dev/null || { echo "ansible-test: needs Ansible: apt-get install ansible" >&2; exit 1; }
-deb=$PWD/dist/berth_$(cat internal/version/VERSION)_$(dpkg --print-architecture).deb
 work=$(mktemp -d)
 hosts="server1 server2 server3 client1 client2"
 cleanup() {
@@ -22,7 +21,7 @@ fresh() { # HOST...
 inventory() { # SERVERS CLIENTS [VARIABLE...]
 	{
 		printf '%s\n' '[all:vars]' ansible_connection=community.docker.docker ansible_python_interpreter=/usr/bin/python3 \
-			"berth_deb=$deb" "${@:3}" '[berth_servers]'
+			"${@:3}" '[berth_servers]'
 		for h in $1; do echo "berth-stack-$h"; done
 		echo '[berth_clients]'
 		for h in $2; do echo "berth-stack-$h"; done
@@ -34,6 +33,7 @@ fail() {
 	exit 1
 }
 export ANSIBLE_NOCOLOR=1 ANSIBLE_HOST_KEY_CHECKING=0 ANSIBLE_LOCAL_TEMP=$work/local ANSIBLE_PIPELINING=1
+export ANSIBLE_INJECT_FACT_VARS=0 # as in later releases of ansible-core
 site=packaging/ansible/site.yml
 try() { ansible-playbook -i "$work/inventory" "$site" "$@" >"$work/log" 2>&1; }
 play() { try "$@" || fail "the playbook"; }
@@ -102,8 +102,8 @@ git archive 4f92454 | tar -x -C "$old"
 env -u MAKEFLAGS make -s -C "$old" deb GZIP_LEVEL=0 >"$work/log" 2>&1 || fail "the package of 0.3.0"
 old_deb=$(echo "$old"/dist/*.deb)
 fresh server1 server2 server3 client1 client2
-deb=$old_deb inventory "$servers" client1
-site=$old/$site play
+inventory "$servers" client1 "berth_deb=$old_deb"
+ANSIBLE_INJECT_FACT_VARS=1 site=$old/$site play
 on server1 berth kv put kept yes >/dev/null
 play
 ok "a cluster of the role of 0.3.0 is not changed" not logged 'changed=[1-9]'

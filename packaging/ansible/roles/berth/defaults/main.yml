@@ -1,12 +1,12 @@
-# The package, on the machine that runs Ansible: `make deb` builds it.
+# The package, on the machine that runs Ansible: `make deb` builds it, and `make deb ARCH="amd64 arm64 armv7"` one for each kind of host.
 # Set berth_deb where the role is used outside berth's repository.
 berth_version: "{{ lookup('file', role_path ~ '/../../../../internal/version/VERSION') }}"
-berth_deb: "../../dist/berth_{{ berth_version }}_amd64.deb"
+berth_deb: "../../dist/berth_{{ berth_version }}_{{ berth_architecture.stdout }}.deb"
 berth_datacenter: dc1
 # For a cluster without `berth init`: one key for all hosts, from `berth keygen`. Without it, such a cluster is not encrypted.
 berth_encrypt: ""
 # The address at which other hosts reach this one.
-berth_address: "{{ ansible_default_ipv4.address }}"
+berth_address: "{{ ansible_facts.default_ipv4.address }}"
 berth_server: "{{ inventory_hostname in groups['berth_servers'] }}"
 # Further options for /etc/berth/berth.yaml, see docs/reference/config.md.
 berth_config: {}

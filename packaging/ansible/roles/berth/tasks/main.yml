@@ -26,9 +26,16 @@
     src: berth.yaml.j2
     dest: /etc/berth/berth.yaml
     mode: "0640"
-    group: "{{ 'berth' if getent_group.berth else 'root' }}"
+    group: "{{ 'berth' if ansible_facts.getent_group.berth else 'root' }}"
     validate: "{{ '/usr/bin/berth validate %s' if program.stat.exists else '/bin/true %s' }}"
   notify: Restart berth
+
+# Not the kernel's: a Raspberry Pi may run a 32-bit system on a 64-bit kernel.
+- name: The architecture of its packages
+  ansible.builtin.command: dpkg --print-architecture
+  register: berth_architecture
+  changed_when: false
+  check_mode: false
 
 - name: The package, copied
   ansible.builtin.copy:
