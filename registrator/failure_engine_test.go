@@ -446,6 +446,26 @@ func TestFailure_AnotherEngineAnswers(t *testing.T) {
 	})
 }
 
+func TestFailure_PodmansNewIDIsNoOtherEngine(t *testing.T) {
+	for wasPodman, want := range map[bool][]string{true: nil, false: {sid("web")}} {
+		bubble(t, func(e *enginetest.Engine) {
+			if wasPodman {
+				e.SetPodman()
+			}
+		}, nil, func(t *testing.T, h *harness) {
+			id := h.web("web", "1000")
+			h.pass(20 * time.Second)
+			h.eng.Down()
+			h.eng.SetPodman()
+			h.eng.SetID("ENGINE:TWO")
+			h.eng.Vanish(id)
+			h.eng.Up()
+			h.pass(13 * time.Second)
+			h.want("held only after Docker", want...)
+		})
+	}
+}
+
 func TestFailure_NodeAddressChanges(t *testing.T) {
 	addr := atomic.Pointer[netip.Addr]{}
 	set := func(s string) { a := netip.MustParseAddr(s); addr.Store(&a) }

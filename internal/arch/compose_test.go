@@ -11,7 +11,7 @@ import (
 )
 
 // The driver is named because other drivers, such as journald, refuse max-size.
-func TestComposeFiles_LimitTheirLogs(t *testing.T) {
+func TestComposeFiles_LimitTheirLogsAndStartWithUsernsRemap(t *testing.T) {
 	for _, pattern := range []string{"compose.yaml", "compose/*/*compose.y*ml", "compose/*/*/*compose.y*ml"} {
 		files, err := filepath.Glob("../../" + pattern)
 		testutil.NoError(t, err)
@@ -25,12 +25,18 @@ func TestComposeFiles_LimitTheirLogs(t *testing.T) {
 						Driver  string
 						Options map[string]string
 					}
+					User        string
+					NetworkMode string `yaml:"network_mode"`
+					UsernsMode  string `yaml:"userns_mode"`
 				}
 			}
 			testutil.NoError(t, yaml.Unmarshal(text, &project))
 			for name, s := range project.Services {
 				if s.Logging.Driver != "json-file" || s.Logging.Options["max-size"] == "" {
 					t.Errorf("%s: the log of %s has no limit", file, name)
+				}
+				if needsHost := s.User == "0:0" || s.NetworkMode == "host"; needsHost && s.UsernsMode != "host" {
+					t.Errorf("%s: %s lacks userns_mode: host", file, name)
 				}
 			}
 		}

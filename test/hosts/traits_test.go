@@ -180,3 +180,14 @@ func TestTrait_InstallWaitsForTheWatcher(t *testing.T) {
 		h.Await(upToDate + "; systemctl is-active berth-watch berth-standby; " + bothWork + "; " + noProblems)
 	}
 }
+
+// Proxmox writes a container's resolv.conf before it starts the container.
+func TestTrait_ResolvConfWrittenBeforeTheBoot(t *testing.T) {
+	testutil.Long(t)
+	l := lab.New(t)
+	h := l.Cluster(1)[0]
+	h.Sh(`systemctl stop berth-watch
+		printf '# --- BEGIN PVE ---\nsearch corp.example\nnameserver %s\n# --- END PVE ---\n' $UPSTREAM >/etc/resolv.conf`)
+	h.Reboot()
+	h.Await(bothWork + "; grep -x 'search short.consul corp.example' /etc/resolv.conf; " + noProblems)
+}

@@ -150,3 +150,21 @@ func TestFind_EachFamilyHasItsOwnRules(t *testing.T) {
 		testutil.Equal(t, strings.Contains(found.Allow(query, Rule{Port: 8301}), "ip6"), false)
 	}
 }
+
+func TestFind_OnlyAnInputChainThatCanDrop(t *testing.T) {
+	for rule, filters := range map[string]bool{
+		"ip saddr 10.88.0.0/16 meta l4proto { tcp, udp } th dport 53 accept": false, // netavark's
+		"jump other": true, "iifname vmap @zones": true, "tcp dport 22 reject": true,
+	} {
+		ruleset := "table inet any {\n\tchain INPUT {\n\t\ttype filter hook input priority filter; policy accept;\n\t\t" + rule +
+			"\n\t}\n\n\tchain other {\n\t\tct state invalid drop\n\t}\n}\n"
+		testutil.Equal(t, len(Find(outputs(map[string]string{"nft list ruleset": ruleset}))) > 0, filters)
+	}
+}
+
+func TestAllow_CoversAllOfSynologysBridges(t *testing.T) {
+	found := Find(outputs(map[string]string{"iptables -w -S": "-P INPUT DROP\n"}))
+	for bridge, want := range map[string]string{"docker-0123abcd": "docker-+", "docker0": "docker0", "docker-lan": "docker-lan"} {
+		testutil.Equal(t, withoutHeadings(found.Allow(Rule{Interface: bridge})), []string{"iptables -I INPUT -i " + want + " -j ACCEPT"})
+	}
+}

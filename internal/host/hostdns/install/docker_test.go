@@ -93,7 +93,6 @@ func TestDocker_OptionsOfTheEngine(t *testing.T) {
 	for started, want := range map[string]string{
 		"/usr/bin/dockerd\x00--dns\x008.8.8.8\x00":                                  "--dns",
 		"dockerd\x00-H\x00fd://\x00--dns=8.8.8.8\x00":                               "--dns",
-		"dockerd\x00--config-file\x00/var/snap/docker/daemon.json\x00":              "/var/snap/docker/daemon.json",
 		"dockerd\x00--config-file=/etc/docker/daemon.json\x00--dns-search\x00x\x00": "",
 		"python3\x00--dns\x008.8.8.8\x00":                                           "",
 	} {

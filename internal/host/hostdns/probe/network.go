@@ -26,9 +26,9 @@ func (n Network) BypassesHost() bool {
 	return !n.Internal && (n.Driver == "macvlan" || n.Driver == "ipvlan")
 }
 
-// IsIPv6Only reports whether the network gives its containers no IPv4 address. That of the host gives them none of any kind.
+// IsIPv6Only reports whether the network is a bridge that leads out by IPv6 alone.
 func (n Network) IsIPv6Only() bool {
-	return n.external() && n.Driver != "host" && n.EnableIPv4 != nil && !*n.EnableIPv4
+	return !n.Internal && n.Driver == "bridge" && n.EnableIPv4 != nil && !*n.EnableIPv4
 }
 
 // Attached reports whether c is on a network of the given kind.
