@@ -76,7 +76,7 @@ func TestSnap(t *testing.T) {
 	} {
 		l.RunHost(n+1, c.name, func(l *lab.Lab, h *lab.Host) {
 			h.Sh(likeSnap + "\n" + c.prepare)
-			h.KeepRunning("snap.docker.dockerd", "dockerd --group docker --exec-root=/run/snap.docker "+
+			h.KeepRunning("snap.docker.dockerd", `dockerd '"$ENGINE_FLAGS"' --group docker --exec-root=/run/snap.docker `+
 				"--pidfile=/run/snap.docker/docker.pid --config-file=/var/snap/docker/7/config/daemon.json")
 			h.Await("docker info")
 			h.Sh("docker run -d -p 8080:8080 -l SERVICE_8080_NAME=web webapp")

@@ -168,3 +168,17 @@ func TestAllow_CoversAllOfSynologysBridges(t *testing.T) {
 		testutil.Equal(t, withoutHeadings(found.Allow(Rule{Interface: bridge})), []string{"iptables -I INPUT -i " + want + " -j ACCEPT"})
 	}
 }
+
+func TestForwardForDocker(t *testing.T) {
+	const backend, drop, ufw = "nft list table ip docker-bridges", "-P FORWARD DROP\n", "-N ufw-user-forward\n"
+	for rules, want := range map[string]string{
+		drop:                        "iptables -I FORWARD -o br-+ -j ACCEPT",
+		drop + ufw:                  "ufw route allow out on br-+",
+		"-P FORWARD ACCEPT\n" + ufw: "",
+		drop + ufw + "-A ufw-user-forward -o br-+ -j ACCEPT\n": "",
+	} {
+		lines := append([]string{""}, withoutHeadings(ForwardForDocker(outputs(map[string]string{backend: "", "iptables -w -S": rules})))...)
+		testutil.Equal(t, lines[len(lines)-1], want)
+		testutil.Equal(t, ForwardForDocker(outputs(map[string]string{"iptables -w -S": rules})), "")
+	}
+}

@@ -97,7 +97,7 @@ func probeBridges(ctx context.Context, h *hostdns.Host, p bridgeProbe) (*Report,
 		return p.run(ctx, s)
 	})
 	report := p.report(results) // before cleanup, since firewalld's rules name the zone of each bridge
-	report.Requests = append(report.Requests, p.proxiedPorts(bridges)...)
+	report.Requests = slices.Concat(report.Requests, p.proxiedPorts(bridges), forwarding(ctx, h))
 	if createErr != nil {
 		f := untested("a new network", createErr)
 		f.Fix = "if a firewall has removed Docker's rules, restart Docker. " + probe.RestartEffect(ctx, h) + " Run: " + probe.RestartDocker(h)

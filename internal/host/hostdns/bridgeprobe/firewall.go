@@ -13,11 +13,27 @@ import (
 	"berth/internal/problems"
 )
 
+func programs(ctx context.Context, h *hostdns.Host) firewall.Run {
+	return func(argv ...string) (string, error) { return h.Runner().Run(ctx, "", argv...) }
+}
+
 func findFirewalls(ctx context.Context, h *hostdns.Host) firewall.Set {
 	if h.EUID() != 0 || h.Root != "" {
 		return nil
 	}
-	return firewall.Find(func(argv ...string) (string, error) { return h.Runner().Run(ctx, "", argv...) })
+	return firewall.Find(programs(ctx, h))
+}
+
+// forwarding gives the rules that Docker's nftables backend needs beside iptables. The finding is a note, since the
+// administrator may have narrower ones.
+func forwarding(ctx context.Context, h *hostdns.Host) []hostdns.Finding {
+	commands := firewall.ForwardForDocker(programs(ctx, h))
+	if commands == "" {
+		return nil
+	}
+	return []hostdns.Finding{{Level: hostdns.Warn, Kind: problems.KindFirewall, Note: true,
+		Text: "Docker uses nftables, so the policy DROP of iptables' chain FORWARD may block all requests to and from containers",
+		Fix:  "let them pass; Docker still admits only the published ports:\n" + commands}}
 }
 
 // blockage is one kind of packet that does not arrive.
