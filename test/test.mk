@@ -53,7 +53,7 @@ test-system: test-tools ## the suites that CI runs after test; needs root on Deb
 test-long: test-tools ## the suites with their long tests, and those that CI leaves out; needs root on Debian or Ubuntu
 	@BERTH_REQUIRE_DOCKER=1 SOAK=3m $(SUITES) -keep-going \
 		hosts e2e fault churn journey-clients releases compat engine-oldest image-multistage \
-		then docs-long then dist-test then deb-test then ansible-test then engine-newest then race-long then fuzz then soak
+		then docs-long then dist-test then deb-test then ansible-test then engine-newest then arm then race-long then fuzz then soak
 
 test-tools: build
 	@scripts/setup.sh curl iproute2 iptables chromium debootstrap gcc libc6-dev musl-tools strace
@@ -118,6 +118,15 @@ test-macos: build portable ## what a Mac can run; needs neither root nor Docker
 # Vet has each imported package compiled. Nothing runs that code, so it is not optimized.
 darwin: ## cross-compiles and vets the source and its tests for macOS
 	GOOS=darwin GOARCH=arm64 GOGC=400 scripts/test/vet-module.sh . -gcflags='all=-N -l -dwarf=false'
+
+# qemu-user cannot start a program for ARM from a test, and passes on neither all socket options nor netlink.
+ARM := . ./agent/... ./dnsproxy/... ./httpapi/... ./registrator/... ./store/... ./internal/...
+arm: ## the short tests of most packages for arm64 and armv7, under qemu-user
+	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
+	for target in arm64:aarch64 arm:arm; do \
+		LD_LIBRARY_PATH=$$(cat build/debroot/qemu/.libs) GOARCH=$${target%:*} GOARM=7 $(GOTEST) -short -timeout 20m \
+			-exec "'$(CURDIR)/build/debroot/qemu/usr/bin/qemu-$${target#*:}'" $(ARM) || exit; \
+	done
 
 engine-oldest: build ## containers' life cycle on Docker 20.10
 	@BERTH_TEST_ENGINE=bookworm $(BERTH_FETCH) engine

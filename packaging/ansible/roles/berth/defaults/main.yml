@@ -1,4 +1,4 @@
-# The package, on the machine that runs Ansible: `make deb` builds it, and `make deb ARCH="amd64 arm64 armv7"` one for each kind of host.
+# The package, on the machine that runs Ansible: `make deb` builds it.
 # Set berth_deb where the role is used outside berth's repository.
 berth_version: "{{ lookup('file', role_path ~ '/../../../../internal/version/VERSION') }}"
 berth_deb: "../../dist/berth_{{ berth_version }}_{{ berth_architecture.stdout }}.deb"
