@@ -89,8 +89,8 @@ func piHole(l *lab.Lab, h *lab.Host) {
 
 // embeddedResolver relies on the hosts' Docker, which is too old to name the upstreams of a user-defined network.
 func embeddedResolver(l *lab.Lab, h *lab.Host) {
-	if version := h.Sh("docker version -f '{{.Server.Version}}'"); version >= "26" {
-		l.T.Skip("Docker " + version + " names the upstreams")
+	if h.DockerMajor() >= 26 {
+		l.T.Skip("this Docker names the upstreams")
 	}
 	says := func(text string) { h.Sh(`berth host doctor >log; cat log; grep -F "` + text + `" log`) }
 	h.Sh("docker network create app; docker run -d --name web --restart always --network app webapp")

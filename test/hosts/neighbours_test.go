@@ -94,12 +94,19 @@ func firewallLater(l *lab.Lab, h *lab.Host) {
 	lacks(l.T, h.Sh("berth status"), "cannot reach") // its neighbours on docker0 get its own address
 	h.Sh("docker network create other")
 	const request = inContainer + "--network other glibc bash -c 'echo >/dev/tcp/web/8080'"
-	h.Refuses(request)
-	h.FollowRules(h.Refuses("berth doctor", "from this host's services at "+h.IP+":8080"))
+	if h.DockerMajor() < 29 {
+		h.Refuses(request)
+		h.FollowRules(h.Refuses("berth doctor", "from this host's services at "+h.IP+":8080"))
+	} else if out, err := h.Try("berth host doctor"); err != nil { // such requests are forwarded, which only iptables' backend admits
+		h.FollowRules(out)
+	}
 	h.Sh(request)
 	h.Await(lab.Healthy)
 	lacks(l.T, h.Sh("ufw disable; berth init"), "# ufw")
 
+	if _, err := h.Try("nft list table ip docker-bridges"); err == nil {
+		return // Docker has no rules in iptables
+	}
 	h.Sh(`docker network rm other; iptables -A INPUT -p tcp --dport 9 -j DROP; iptables -t nat -F; iptables -t nat -X
 		berth host doctor | grep "a firewall has removed Docker's rules"`)
 }

@@ -45,10 +45,11 @@ func TestPrivatePorts(t *testing.T) {
 
 	j.Step("Docker starts before the VPN")
 	const up, down = "ip address add " + vpn + "/32 dev eth0", "ip address del " + vpn + "/32 dev eth0"
-	h2.Sh(up + "; docker run -d --name late --restart always -p " + vpn + ":8082:8080 --entrypoint /webapp webapp -name late 8080")
+	const run = "docker run -d --name late --restart always -p " + vpn + ":8082:8080 --entrypoint /webapp webapp -name late 8080"
+	h2.Sh(up + "; " + run)
 	h2.Sh(down + "; systemctl restart docker; " + up)
 	h2.Await("docker inspect -f '{{.State.Status}} {{.State.Error}}' late | grep '^exited .*cannot assign requested address'")
 	l.ReadTutorial("docs/reference/addresses.md#published-ports").Run("sysctl", h2)
-	h2.Sh("docker start late; " + down + "; systemctl restart docker; " + up)
+	h2.Sh("docker rm late; " + run + "; " + down + "; systemctl restart docker; " + up)
 	h2.Await("curl -sS http://" + vpn + ":8082 | grep -x late")
 }

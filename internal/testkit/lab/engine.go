@@ -6,6 +6,9 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"strconv"
+
+	"berth/internal/testkit/testutil"
 )
 
 var (
@@ -39,4 +42,11 @@ func (l *Lab) engineOptions() []string {
 		}
 	}
 	return options
+}
+
+// DockerMajor returns the major version of the host's engine.
+func (h *Host) DockerMajor() int {
+	major, err := strconv.Atoi(h.Sh("docker version -f '{{.Server.Version}}' | cut -d. -f1"))
+	testutil.NoError(h.t, err)
+	return major
 }
