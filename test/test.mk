@@ -119,9 +119,11 @@ test-macos: build portable ## what a Mac can run; needs neither root nor Docker
 darwin: ## cross-compiles and vets the source and its tests for macOS
 	GOOS=darwin GOARCH=arm64 GOGC=400 scripts/test/vet-module.sh . -gcflags='all=-N -l -dwarf=false'
 
-# qemu-user cannot start a program for ARM from a test, and passes on neither all socket options nor netlink.
-ARM := . ./agent/... ./dnsproxy/... ./httpapi/... ./registrator/... ./store/... ./internal/...
-arm: ## the short tests of most packages for arm64 and armv7, under qemu-user
+# The packages that parse, encode and store, where the size of a word matters.
+ARM := . ./agent/journal ./dnsproxy/wire ./dnsproxy/internal/... ./httpapi/internal/... ./registrator/labels \
+	./registrator/internal/... $(addprefix ./store/,archive command consensus fsm radix replica state transport) \
+	$(addprefix ./internal/,acl/... choice config datadir/... dropin/consulsnap join/... limits/... problems/... text/...)
+arm: ## the short tests of the parsers and the storage for arm64 and armv7, under qemu-user
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	for target in arm64:aarch64 arm:arm; do \
 		LD_LIBRARY_PATH=$$(cat build/debroot/qemu/.libs) GOARCH=$${target%:*} GOARM=7 $(GOTEST) -short -timeout 20m \

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -145,23 +146,32 @@ func newestFile(t testing.TB, dir string) (name string, b []byte) {
 // A damaged entry at which the older version would have ended the log is reported too, and the loss can be accepted.
 func TestDisk_OlderLogThatSeemsToEnd(t *testing.T) {
 	t.Run("the kind of an entry", func(t *testing.T) {
-		olderLogEndsAt95(t, func(b []byte) { b[scanFrom] ^= 1 << 6 })
+		olderLogEndsAt95(t, damagedAt96(t, func(b []byte) { b[scanFrom] ^= 1 << 6 }))
 	})
 	t.Run("a mark that reads as the index of a full file", func(t *testing.T) {
-		olderLogEndsAt95(t, func(b []byte) {
+		dir := damagedAt96(t, func(b []byte) {
 			end, _ := (&scan{file: b}).write(0)
 			b[end-8] ^= 1
 		})
+		if strconv.IntSize == 32 { // the library can take the mark's checksum for a negative length, and then opens nothing
+			refused(t, dir, "is damaged", "berth recover")
+			return
+		}
+		olderLogEndsAt95(t, dir)
 	})
 }
 
-// olderLogEndsAt95 damages the first write of the newest file, which is entry 96.
-func olderLogEndsAt95(t *testing.T, damage func(file []byte)) {
-	dir := old(t)
+// damagedAt96 damages the first write of an older log's newest file, which is entry 96.
+func damagedAt96(t *testing.T, damage func(file []byte)) (dir string) {
+	dir = old(t)
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, peersFile), nil, 0o600)) // it is alone now
 	name, b := newestFile(t, dir)
 	damage(b)
 	testutil.NoError(t, os.WriteFile(name, b, 0o600))
+	return dir
+}
+
+func olderLogEndsAt95(t *testing.T, dir string) {
 	refused(t, dir, "log entry 96", acceptLoss)
 	testutil.NoError(t, os.WriteFile(filepath.Join(dir, acceptLoss), nil, 0o600))
 	for i := range uint64(2) {
