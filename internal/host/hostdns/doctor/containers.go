@@ -220,9 +220,11 @@ func unanswered(e probe.Engine, c probe.Container, server string) hostdns.Findin
 	f := hostdns.Finding{Level: hostdns.Bad, Kind: problems.KindFirewallDNS, Text: server + " does not answer these containers",
 		Fix: "check that the firewall, and dns_config.allow_from if it is set, admit their queries"}
 	if e.LacksIPv4(c) {
-		f.Text = "berth's address in daemon.json is IPv4, so these containers on IPv6-only networks have no DNS"
+		f.Kind, f.Text = problems.KindContainerDNS, "berth's address is IPv4, so these containers on IPv6-only networks have no DNS"
+		f.Fix = "give each of them an IPv4 network too, or --dns with an IPv6 server; or, if daemon.json had no dns before berth, " +
+			"have " + reinstall + " take it out, and then restart Docker"
 	}
-	if e.Attached(c, probe.Network.BypassesHost) || e.LacksIPv4(c) {
+	if e.Attached(c, probe.Network.BypassesHost) {
 		f.Kind, f.Fix = problems.KindContainerDNS, "give each of them --dns; or "+reinstall+", which says what a restart of Docker would stop"
 	}
 	return f

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/probe"
@@ -17,20 +18,26 @@ import (
 // server from the host's namespace, so that only the default bridge goes without berth.
 func (p *plan) dockerIfReachable() error {
 	e, err := probe.InspectEngine(context.Background(), p.h)
-	why := e.BypassWarning()
+	configured, _, _ := probe.DockerServers(p.h) // docker reports that error
+	earlier := p.f.old.Change(hostdns.DaemonJSON).Pointers
+	ours := len(earlier) > 0 && slices.Equal(configured, record.InstalledDockerServers(p.h, p.f.old))
+	if ours {
+		configured = nil
+		_ = json.Unmarshal(earlier[0].Before, &configured) // it is empty if there were none
+	}
+	// The other containers lose something if "dns" goes. That takes the user's choice, and a gain for the IPv6-only ones.
+	hasIPv6 := slices.ContainsFunc(configured, func(server string) bool { return strings.Contains(server, ":") })
+	if cannotGain := len(configured) > 0 && !hasIPv6; cannotGain || p.o.unattended {
+		e = e.WithoutIPv6Only()
+	}
+	why, cutOff := e.BypassWarning(), e.CutOff()
 	unknown := err != nil && !errors.Is(err, probe.ErrNoDockerCLI)
 	if unknown {
 		why = "Docker cannot be asked for macvlan and ipvlan containers, which would lose DNS (" +
 			err.Error() + ")"
 	}
-	configured, _, _ := probe.DockerServers(p.h) // docker reports that error
-	cutOff := e.CutOff()
-	earlier := p.f.old.Change(hostdns.DaemonJSON).Pointers
-	ours := len(earlier) > 0 && slices.Equal(configured, record.InstalledDockerServers(p.h, p.f.old))
-	if ours && len(cutOff) > 0 { // they are newer than the installation
-		configured = nil
-		_ = json.Unmarshal(earlier[0].Before, &configured) // it is empty if there were none
-	} else if why == "" || ours || p.namesBerth(configured) { // nothing gets worse where berth is named already
+	cameLater := ours && len(cutOff) > 0
+	if !cameLater && (why == "" || ours || p.namesBerth(configured)) { // nothing gets worse where berth is named already
 		return p.docker()
 	}
 	if !p.o.dockerRequested && p.o.listsOwnAddr() && len(configured) == 0 {

@@ -41,6 +41,7 @@ type Options struct {
 	dockerRequested bool // Docker was the user's choice, not the default
 	searchedLater   bool // than other domains, despite First
 	olderAgent      bool // see isOlderAgent
+	unattended      bool // for Reconcile
 
 	hostAdvice string // why the mode is Docker, and how the host itself gets the names
 	heldBehind string // the containers for whose sake Reconcile leaves berth behind Tailscale

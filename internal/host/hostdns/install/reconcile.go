@@ -69,7 +69,7 @@ func Outdated(h *hostdns.Host, r *record.Record) bool {
 }
 
 func planUpdate(ctx context.Context, h *hostdns.Host, old *record.Record) (*plan, error) {
-	o := Options{heldBehind: servedThroughTailscale(h, old)}
+	o := Options{unattended: true, heldBehind: servedThroughTailscale(h, old)}
 	f, err := prepare(h, &o)
 	if err != nil {
 		return nil, err

@@ -174,6 +174,37 @@ func TestRepair_AfterAMacvlanContainer(t *testing.T) {
 	hosttest.Contains(t, b.Read(hostdns.ResolvConfPath), "nameserver 127.0.0.1\nnameserver 169.254.53.1\n")
 }
 
+func TestRepair_AfterAnIPv6OnlyContainer(t *testing.T) {
+	const berth = `"169.254.53.1"`
+	for own, want := range map[string]string{
+		`{"debug": true}`:          `{"debug": true}`,
+		`{"dns": ["2001:db8::1"]}`: "2001:db8::1",
+		`{"dns": ["192.0.2.1"]}`:   berth, // the container would gain nothing
+	} {
+		for _, later := range []bool{true, false} {
+			b := hosttest.New(t)
+			hosttest.UnderSystemd(b)
+			b.Programs.Missing = []string{"dockerd"}
+			b.Write(hostdns.DaemonJSON, own)
+			if later {
+				applyPlan(t, b, Options{})
+			}
+			hosttest.WithMacvlan(b)
+			b.Programs.Reply["docker network inspect"] = func([]string) (string, error) {
+				return `[{"Name": "lan", "Driver": "bridge", "EnableIPv4": false}]`, nil
+			}
+			if r, _ := record.Load(b.Host); later {
+				upgrade, err := planUpdate(t.Context(), b.Host, r)
+				testutil.NoError(t, err)
+				testutil.NoError(t, upgrade.apply(t.Context(), nil))
+				hosttest.Contains(t, b.Read(hostdns.DaemonJSON), berth)
+			}
+			applyPlan(t, b, Options{})
+			hosttest.Contains(t, b.Read(hostdns.DaemonJSON), want)
+		}
+	}
+}
+
 func TestCheckAnswer_AGlobalDomainMayWin(t *testing.T) {
 	b := hosttest.New(t)
 	hosttest.HostResolved(b)

@@ -45,6 +45,12 @@ func (e Engine) LacksIPv4(c Container) bool {
 	return e.Attached(c, Network.IsIPv6Only) && !e.Attached(c, hasIPv4)
 }
 
+// WithoutIPv6Only returns the engine as if it had no IPv6-only network.
+func (e Engine) WithoutIPv6Only() Engine {
+	e.networks = slices.DeleteFunc(slices.Clone(e.networks), Network.IsIPv6Only)
+	return e
+}
+
 // CutOff lists the containers that a server on this host in daemon.json leaves without DNS.
 func (e Engine) CutOff() []Container {
 	return slices.DeleteFunc(slices.Clone(e.Containers), func(c Container) bool {
