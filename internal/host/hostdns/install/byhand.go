@@ -3,6 +3,7 @@ package install
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/probe"
@@ -34,7 +35,7 @@ func (p *plan) dockerByHand(file string) error {
 		byHand += " But " + warning + ", so first give each of them --dns."
 	}
 	if p.o.dockerRequested {
-		return fmt.Errorf("%s: %s", why, byHand)
+		return fmt.Errorf("%s: %s", why, strings.TrimRight(byHand, ". "))
 	}
 	p.o.Docker = false
 	switch {

@@ -43,3 +43,14 @@ func TestByHand_AdvisesNothingThatBreaksTheEngine(t *testing.T) {
 	b.Write("/proc/1718/cmdline", "dockerd\x00--config-file="+ownConfig+"\x00--dns=192.0.2.1\x00")
 	hosttest.WantError(t, installYes(b, Options{}), "--dns", ownConfig)
 }
+
+func TestByHand_NotForALinkToTheUsualFile(t *testing.T) {
+	b := hosttest.New(t)
+	hosttest.OnBridge(b)
+	testutil.NoError(t, installYes(b, Options{}))
+	installed := b.Read(hostdns.DaemonJSON)
+	b.Link("/etc/docker/link.json", "daemon.json")
+	b.Write("/proc/1718/cmdline", "dockerd\x00--config-file=/etc/docker/link.json\x00")
+	testutil.NoError(t, Reconcile(t.Context(), b.Host))
+	testutil.Equal(t, b.Read(hostdns.DaemonJSON), installed)
+}

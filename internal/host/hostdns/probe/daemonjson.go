@@ -21,7 +21,7 @@ func DaemonJSON(h *hostdns.Host) string {
 	if DockerIsSnap(h) {
 		return SnapDaemonJSON
 	}
-	if d, ok := HostDockerd(h); ok {
+	if d, ok := HostDockerd(h); ok && !sameFile(h.Path(d.configFile()), h.Path(hostdns.DaemonJSON)) {
 		return d.configFile()
 	}
 	return hostdns.DaemonJSON
