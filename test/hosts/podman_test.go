@@ -57,7 +57,9 @@ func TestTrait_Podman(t *testing.T) {
 	h.Sh("podman stop web & sleep 4; berth instances web | grep stopping; curl -fsS http://127.0.0.1:8080; wait")
 	h.Await(noProblems)
 	lacks(t, h.Sh("journalctl -u berth"), "another docker engine")
-	h.Sh("apt-get purge -y berth; ! find /etc/systemd -name '*berth*' | grep .")
+	asNextUser := "setpriv --clear-groups --regid nogroup --reuid " + h.Sh("id -u berth") + " "
+	h.Sh(asNextUser + ping + "; apt-get purge -y berth; ! find /etc/systemd -name '*berth*' | grep .")
+	h.Sh(ping + "; ! " + asNextUser + ping)
 
 	// An upgrade gives the agent no access that it did not have.
 	h = start(2)
