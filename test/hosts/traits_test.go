@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testrelease"
 	"berth/internal/testkit/testutil"
 )
 
@@ -60,7 +61,9 @@ func TestTrait_DirectoriesInMemory(t *testing.T) {
 		lacks(t, h.Sh(inSidecar+"init"), "Warning")
 		h.Sh("curl -sS -X PUT http://127.0.0.1:8500/v1/kv/open | grep 'Permission denied'")
 
-		mounts := regexp.MustCompile(`(?m)mkdir -p .*$`).FindAllString(h.Refuses(install, "BERTH_ROOT"), -1)
+		refusal := h.Refuses(install, "BERTH_ROOT")
+		lacks(t, refusal, "token")
+		mounts := regexp.MustCompile(`(?m)mkdir -p .*$`).FindAllString(refusal, -1)
 		h.Sh(strings.Join(mounts, "\n") + "\nberth host install -yes; " + bothWork)
 		h.Await(noProblems)
 		h.Sh(forgetResolver)
@@ -115,6 +118,12 @@ func TestTrait_IPv6OnlyNetwork(t *testing.T) {
 		lacks(l.T, out, "firewall", "both")
 		h.Sh("berth host install -yes; " + startDocker)
 		h.Await(resolves + "; " + bothWork + "; " + noProblems)
+	})
+	release := l.BuildRelease(testrelease.Seventh)
+	l.RunHost(3, "an upgrade", func(l *lab.Lab, h *lab.Host) {
+		h.Sh("apt-get install -y " + release + "; berth init -yes; cp /etc/docker/daemon.json before; " + create +
+			"docker run --name job --network six -v /usr:/usr:ro glibc true; " + installPackage)
+		h.Await(upToDate + "; cmp before /etc/docker/daemon.json; " + bothWork + "; " + noProblems)
 	})
 }
 

@@ -192,6 +192,7 @@ func (c *hostInstall) install(e *cli.Env, args []string) int {
 func (c *hostInstall) askAgent(e *cli.Env) {
 	ctx, cancel := context.WithTimeout(e.Ctx, 2*time.Second)
 	defer cancel()
+	e.Agent.Refused = nil // a token is no remedy for an installation that fails
 	self, err := e.Agent.Agent().Self(ctx)
 	if client.HasStatus(err, http.StatusForbidden) && c.o.Mode == hostdns.Print {
 		e.Errorf("Note: to include domains of your own, run this as root or with a token.")
