@@ -116,14 +116,15 @@ func TestTrait_IPv6OnlyNetwork(t *testing.T) {
 		h.Sh("docker run --name job --network six" + idle)
 		out := h.Refuses("berth doctor", "IPv6-only", "job", "berth host install")
 		lacks(l.T, out, "firewall", "both")
-		h.Sh("berth host install -yes; " + startDocker)
+		says(l.T, h, "berth host install -yes; "+startDocker, "berth's address leaves /etc/docker/daemon.json")
 		h.Await(resolves + "; " + bothWork + "; " + noProblems)
 	})
 	release := l.BuildRelease(testrelease.Seventh)
 	l.RunHost(3, "an upgrade", func(l *lab.Lab, h *lab.Host) {
 		h.Sh("apt-get install -y " + release + "; berth init -yes; cp /etc/docker/daemon.json before; " + create +
 			"docker run --name job --network six -v /usr:/usr:ro glibc true; " + installPackage)
-		h.Await(upToDate + "; cmp before /etc/docker/daemon.json; " + bothWork + "; " + noProblems)
+		h.Await(`grep "release.*$(dpkg-query -Wf '${Version}' berth)" /var/lib/berth/host-dns.json`) // the watcher has seen it
+		h.Await("cmp before /etc/docker/daemon.json; " + bothWork + "; " + noProblems)
 	})
 }
 

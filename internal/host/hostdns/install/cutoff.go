@@ -40,9 +40,13 @@ func (p *plan) dockerIfReachable() error {
 	if !cameLater && (why == "" || ours || p.namesBerth(configured)) { // nothing gets worse where berth is named already
 		return p.docker()
 	}
+	outcome := why + ", so " + hostdns.DaemonJSON + " stays as it is"
+	if cameLater {
+		outcome = why + ", so berth's address leaves " + hostdns.DaemonJSON
+	}
 	if !p.o.dockerRequested && p.o.listsOwnAddr() && len(configured) == 0 {
 		p.o.Docker = false
-		p.note(why + ", so " + hostdns.DaemonJSON + " stays as it is; containers find berth in " + hostdns.ResolvConfPath)
+		p.note(outcome + "; containers find berth in " + hostdns.ResolvConfPath)
 		if p.o.Mode == hostdns.Resolved {
 			p.note("containers with musl, such as Alpine's, get all names only with --dns " + p.o.Bridge.String())
 		}
@@ -55,8 +59,7 @@ func (p *plan) dockerIfReachable() error {
 		if len(configured) > 0 {
 			without = "containers"
 		}
-		p.note(why+", so "+hostdns.DaemonJSON+" stays as it is",
-			without+" keep their servers, and ask berth only with --dns "+p.o.Bridge.String())
+		p.note(outcome, without+" keep their servers, and ask berth only with --dns "+p.o.Bridge.String())
 		if unknown {
 			p.note("to include them, install while dockerd runs, or with --docker")
 		}
