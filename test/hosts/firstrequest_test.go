@@ -139,7 +139,9 @@ func TestFirstRequest(t *testing.T) {
 	t.Log("a step of BuildKit, which the network lists like a container")
 	h.Sh(`mkdir build; port=$(docker port web 8080 | sed -n '1s/.*://p')
 		printf 'FROM berth-webapp\nRUN ["/webapp", "-timeout", "1s", "-get", "http://web.service.consul:%s"]' $port >build/Dockerfile`)
-	h.Await("DOCKER_BUILDKIT=1 docker build --no-cache build") // each try would time out if it had to wait
+	if h.DockerMajor() < 23 { // later clients need the plugin buildx, which the hosts lack
+		h.Await("DOCKER_BUILDKIT=1 docker build --no-cache build") // each try would time out if it had to wait
+	}
 
 	t.Log("an engine that does not respond")
 	other.Sh("echo nameserver " + h.IP + " >/etc/resolv.conf")
