@@ -178,7 +178,10 @@ func ownNames(j *lab.Judge, h *lab.Host) {
 func overlappingRanges(j *lab.Judge, h1, h2 *lab.Host) {
 	web := func(h *lab.Host, name, subnet, more string) string {
 		return project(h, name, `services: {web: {`+responds(name+"-web")+more+`}}
-networks: {default: {ipam: {config: [{subnet: `+subnet+`}]}}}`)
+networks:
+  default:
+    ipam: {config: [{subnet: `+subnet+`}]}
+    driver_opts: {com.docker.network.bridge.gateway_mode_ipv4: nat-unprotected} # Docker 28 drops routed packets otherwise`)
 	}
 	const internal = ", expose: [8080], labels: {SERVICE_8080_NAME: web, SERVICE_ADDRESS_MODE: internal}"
 	byName, bySRV := lab.Call{Name: "web", Port: 8080, Want: "store-web"}, lab.Call{Name: "web.service.consul", Want: "store-web"}
@@ -198,7 +201,7 @@ networks: {default: {ipam: {config: [{subnet: `+subnet+`}]}}}`)
 	j.Step("internal, routed")
 	h2.Sh(store + "down")
 	routed := j.Address(128) + "/28" // the lab's network carries no other addresses than its own
-	h2.Sh(web(h2, "store", routed, internal) + "up -d; iptables -I DOCKER-USER -d " + routed + " -j ACCEPT")
+	h2.Sh(web(h2, "store", routed, internal) + "up -d; iptables -I FORWARD -d " + routed + " -j ACCEPT")
 	h1.Sh("ip route add " + routed + " via " + h2.IP + "; berth wait web.service.consul")
 	j.Send(append(j.ClientsOn(h1), shell2...), byName, bySRV)
 	j.Arrive(append(j.ClientsOn(h1), shell2...))

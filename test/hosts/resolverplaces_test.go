@@ -36,7 +36,7 @@ services:
     init: true
     command: [sh, -c, 'mount -o remount,rw /sys/fs/cgroup;
       for d in /sys/fs/cgroup/*/; do mount -o remount,bind,rw $$d; done;
-      exec dockerd --bip 172.17.0.1/16 --storage-driver vfs']
+      exec dockerd $ENGINE_FLAGS --bip 172.17.0.1/16 --storage-driver vfs']
     cap_add: [SYS_ADMIN, NET_ADMIN, SYS_PTRACE]
     security_opt: [seccomp=unconfined, apparmor=unconfined, systempaths=unconfined]
     tmpfs: [/run, /tmp]
