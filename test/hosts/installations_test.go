@@ -72,7 +72,11 @@ func otherInstallations(j *lab.Judge, h *lab.Host) {
 func clonedEngine(j *lab.Judge, h, original *lab.Host) {
 	j.Send(j.Clients)
 	j.Step("cloned network, repaired")
-	original.Sh("tar -C / -cf /shared/clone.tar etc/docker/key.json var/lib/docker/network")
+	idFile := "etc/docker/key.json"
+	if original.DockerMajor() >= 23 {
+		idFile = "var/lib/docker/engine-id"
+	}
+	original.Sh("tar -C / -cf /shared/clone.tar var/lib/docker/network " + idFile)
 	h.Sh("systemctl stop docker.socket docker; tar -C / -xf /shared/clone.tar; " + startDocker)
 	client := j.NewClient(h, "shop")
 	shop := project(h, "shop", "services: {app: {"+client.ComposeService()+"}}")
