@@ -83,8 +83,8 @@ func TestTrait_UsernsRemap(t *testing.T) {
 	h.Sh("docker info | grep userns; docker load -i berth-images.tar; docker compose up -d; " + inSidecar + "init")
 	h.Sh(blockWith(t, "docs/install.md", "sidecar -export") + startDocker)
 	h.Sh("docker run -d -p 8080:8080 -l SERVICE_8080_NAME=web webapp; berth wait -timeout 1m web")
-	h.Sh(bothWork + "; curl -fsS http://web:8080; test $(stat -c %u /usr/local/bin/berth) = 0")
-	h.Await(noProblems)
+	h.Sh(bothWork + "; test $(stat -c %u /usr/local/bin/berth) = 0")
+	h.Await("curl -fsS http://web:8080; " + noProblems) // without a check, web is registered before it listens
 
 	h.Sh("berth host uninstall; docker compose down; docker ps -q | xargs docker rm -f; " + startDocker)
 	lab.Must(t, "cp", "compose/one-host/compose.yaml", l.Shared+"/one-host.yaml")
@@ -98,7 +98,9 @@ func TestTrait_IPv6OnlyNetwork(t *testing.T) {
 	l.UseNewestEngine()
 	l.BuildPackage()
 	const (
-		create   = "docker network create --ipv4=false --ipv6 six; "
+		// Docker's nftables backend leaves forwarding to the administrator. A boot of the lab's hosts applies no sysctl.d.
+		forward  = "sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.forwarding=1; "
+		create   = forward + "docker network create --ipv4=false --ipv6 six; "
 		idle     = " -d --restart always -v /usr:/usr:ro --stop-signal KILL glibc sleep infinity; "
 		resolves = "docker exec job " + bothNames
 	)
@@ -106,6 +108,7 @@ func TestTrait_IPv6OnlyNetwork(t *testing.T) {
 		h.Sh(create + "docker run --name job --network six" + idle + "docker exec job getent hosts example.com; " + installPackage)
 		says(l.T, h, "berth init -yes", "the IPv6-only network six")
 		h.Reboot()
+		h.Sh(forward + startDocker)
 		h.Await(resolves + "; " + bothWork + "; " + noProblems)
 	})
 	l.RunHost(2, "later", func(l *lab.Lab, h *lab.Host) {
