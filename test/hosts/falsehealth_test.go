@@ -54,6 +54,7 @@ func TestFalseHealth_LostAddress(t *testing.T) {
 	h.Await(`sed -E 's/"[0-9a-f]{64}":/\n/g' /var/lib/berth/docker*.json | grep '"third".*Held....` + next + "'")
 	h.Reboot()
 	h.Await("berth doctor | grep 'lost " + next + " and has " + h.IP + ": correct PRIVATE_IP'") // Docker could not start it
+
 	if h.DockerMajor() >= 29 { // a start that fails takes the container out of its network
 		h.Sh("docker network connect bridge second; docker network connect bridge floating")
 	}
