@@ -45,7 +45,10 @@ func TestTrait_Podman(t *testing.T) {
 
 	h := start(1)
 	lacks(t, h.Sh(installPackage+"; berth init -yes"), "firewall", "nft ", "group docker")
-	for _, step := range []string{"true", "boot", "systemctl restart podman.socket", "systemctl stop podman.socket podman; systemctl start podman.socket"} {
+	for _, step := range []string{
+		"true", "boot", "systemctl restart podman.socket", "systemctl stop podman.socket podman; systemctl start podman.socket",
+		"systemctl stop berth-podman berth; systemctl start berth",
+	} {
 		if step == "boot" {
 			reboot(h)
 		} else {
