@@ -99,16 +99,16 @@ func TestTrait_IPv6OnlyNetwork(t *testing.T) {
 	l.BuildPackage()
 	const (
 		// Docker's nftables backend leaves forwarding to the administrator. A boot of the lab's hosts applies no sysctl.d.
-		forward  = "sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.forwarding=1; "
-		create   = forward + "docker network create --ipv4=false --ipv6 six; "
+		forward  = "sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.forwarding=1"
+		create   = forward + "; docker network create --ipv4=false --ipv6 six; "
 		idle     = " -d --restart always -v /usr:/usr:ro --stop-signal KILL glibc sleep infinity; "
 		resolves = "docker exec job " + bothNames
 	)
 	l.RunHost(1, "before", func(l *lab.Lab, h *lab.Host) {
+		h.Sh("echo '[Service]\nExecStartPre=" + forward + "' | install -D /dev/stdin /etc/systemd/system/docker.service.d/forward.conf")
 		h.Sh(create + "docker run --name job --network six" + idle + "docker exec job getent hosts example.com; " + installPackage)
 		says(l.T, h, "berth init -yes", "the IPv6-only network six")
 		h.Reboot()
-		h.Sh(forward + startDocker)
 		h.Await(resolves + "; " + bothWork + "; " + noProblems)
 	})
 	l.RunHost(2, "later", func(l *lab.Lab, h *lab.Host) {
