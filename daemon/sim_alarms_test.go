@@ -75,7 +75,8 @@ func TestAlarms_AReapedMembersProblemNamesItsServices(t *testing.T) {
 		time.Sleep(15 * time.Minute)
 		c.now(s.mentions("/v1/catalog/services", "pay", false), s.mentions(problemsPath, `"Down":["pay","shop"]`, true))
 		testutil.Equal(c.t, s.agent().ServicesDown(), []string{"pay", "shop"})
-		testutil.Equal(c.t, len(s.logged("notification sent")), 1)
+		ofTheSimulation := len(s.logged("notification sent", "problem=data-in-memory"))
+		testutil.Equal(c.t, len(s.logged("notification sent"))-ofTheSimulation, 1)
 	})
 }
 
