@@ -9,9 +9,6 @@ import (
 	"berth/internal/testkit/testrelease"
 )
 
-// countProblems leaves out that these hosts have no Docker.
-const countProblems = "berth doctor | grep -e ^CRITICAL -e ^WARNING | grep -vc Docker || true"
-
 func TestInit_AReimagedFirstHostStartsASecondCluster(t *testing.T) {
 	t.Parallel()
 	hosts, _ := initServers(t, 3, func(*machine) {})
@@ -27,7 +24,7 @@ func TestInit_AReimagedFirstHostStartsASecondCluster(t *testing.T) {
 	a.sh("berth init -server -join " + b.sh("berth join-token create -quiet"))
 	a.await("berth kv get old", "kept")
 	for _, m := range []*machine{a, b} {
-		m.await(countProblems, "^0")
+		m.awaitQuiet()
 	}
 }
 
@@ -54,7 +51,7 @@ func TestInit_ALostDatacenterStaysAProblemUntilItIsRetired(t *testing.T) {
 		m.refuses("berth resolve web.service.dc2.consul", "SERVFAIL")
 	}
 	a.says("berth remove -yes -datacenter dc2", `(?s)its hosts \(d, c\).*Removed datacenter dc2\.`)
-	a.await(countProblems, "^0")
+	a.awaitQuiet()
 	b.await("berth resolve web.service.dc2.consul 2>&1 || true", "does not exist")
 }
 
@@ -98,7 +95,7 @@ func TestInit_AnOlderPrimaryGetsAddressesOnlyAfterItsUpgrade(t *testing.T) {
 	b.sh(a.initCluster("") + " -datacenter dc2")
 	b.await("grep -o WANAddr /var/lib/berth/credentials.json | wc -l", "^2")
 	b.sh("sum=$(cksum /var/lib/berth/credentials.json); sleep 5; test \"$sum\" = \"$(cksum /var/lib/berth/credentials.json)\"")
-	b.await(countProblems, "^0")
+	b.awaitQuiet()
 	a.env = append(a.env, "BERTH="+berthBin(t))
 	a.sh("systemctl restart berth.service")
 	b.await("grep -o Gossip\\\": /var/lib/berth/credentials.json | wc -l", "^4")

@@ -46,10 +46,11 @@ func (m *machine) serves(name string, to *machine) {
 	to.await("berth resolve "+name+".service.consul", `10\.9\.0\.`)
 }
 
-// awaitQuiet waits until doctor lists nothing but the machines' lack of Docker, and perhaps of disk space.
+// awaitQuiet waits until doctor lists only what is true of every machine: it has no Docker, its /var/lib is in memory,
+// and its disk may be full.
 func (m *machine) awaitQuiet() {
 	m.t.Helper()
-	m.await(`berth doctor | grep -E '^(CRITICAL|WARNING)' | grep -vE 'Docker on|nearly full' || echo quiet`, "^quiet")
+	m.await(`berth doctor | grep -E '^(CRITICAL|WARNING)' | grep -vE 'Docker on|outlast a boot|nearly full' || echo quiet`, "^quiet")
 }
 
 func TestRecover_AServerWithoutAQuorum(t *testing.T) {
