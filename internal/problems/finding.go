@@ -61,6 +61,9 @@ func Health(findings []Finding) (unhealthy, warnings []string) {
 			continue // a consequence
 		}
 		r, line := table[f.Kind], f.String()
+		if r.advice {
+			continue // the agent does its job, and no dismissal would end a warning here
+		}
 		if !r.public {
 			line = f.Kind.New(Problem{Node: "this host"}).What
 		}

@@ -72,7 +72,7 @@ func TestKinds_NamesStayText(t *testing.T) {
 func TestHealth(t *testing.T) {
 	cause := errors.New("cause")
 	for want, findings := range map[string][]Finding{
-		"[] []":                          KindOverload.If(nil),
+		"[] []":                          append(KindOverload.If(nil), KindInMemory.If(cause)...),
 		"[] [cause; see `berth doctor`]": KindDockerUnreachable.If(cause),
 		"[cause] []":                     KindDockerDenied.If(cause),
 		"[] [taken. Free it.]":           {{Kind: KindPort53, Why: "taken", Remedy: "Free it."}},
