@@ -5,6 +5,7 @@ package consensus
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -75,4 +76,15 @@ func TestCandidate_IsRefusedByAFollower(t *testing.T) {
 	wantError(t, preVote, errRejected)
 	wantError(t, vote, errRejected)
 	testutil.Equal(t, l.Leader(), string(leader.LocalAddr()))
+}
+
+// Raft's own timeout can elect a new server while Bootstrap still stores the cluster's ID.
+func TestElect_LeavesALeaderAlone(t *testing.T) {
+	l, _ := started(t, t.TempDir())
+	testutil.NoError(t, l.Bootstrap([]Server{{"n1", l.opt.Addr, true}}))
+	testutil.Equal(t, <-l.Leadership(), true)
+	term := l.raft.Load().CurrentTerm()
+	l.elect()
+	testutil.NoError(t, l.Barrier(time.Minute))
+	testutil.Equal(t, l.raft.Load().CurrentTerm(), term)
 }

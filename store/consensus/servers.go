@@ -137,9 +137,12 @@ func (l *Log) found(r *raft.Raft, c raft.Configuration) error {
 	return l.adoptLocked(rand.Text())
 }
 
-// elect makes this server a candidate without waiting for a timeout. It gives raft the message with which a leader hands
+// elect makes a follower a candidate without waiting for a timeout. It gives raft the message with which a leader hands
 // over. If that fails, the timeout does the same.
 func (l *Log) elect() {
+	if l.raft.Load().State() != raft.Follower {
+		return // the timeout came first, and the message would depose this server if it has won
+	}
 	from := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(l.opt.ID), Addr: []byte(l.opt.Addr)}
 	l.handle(raft.RPC{Command: &raft.TimeoutNowRequest{RPCHeader: from}})
 }
