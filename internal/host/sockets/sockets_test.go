@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"berth/internal/host/sockets"
+	"berth/internal/testkit/testutil"
 )
 
 func TestListenTCP_PortInUse(t *testing.T) {
@@ -44,11 +45,12 @@ func TestHolder_OfTheAddress(t *testing.T) {
 		{"127.0.0.1", "127.0.0.1", true}, {"127.0.0.53", "127.0.0.1", false}, {"0.0.0.0", "127.0.0.1", true},
 		{"127.0.0.53", "0.0.0.0", true}, {"::1", "::1", true}, {"::1", "127.0.0.1", false},
 	} {
-		l, err := sockets.ListenTCP("a test", c.bound, 0)
+		port := testutil.FreePort(t) // the kernel's choice would be free at the bound address only
+		l, err := sockets.ListenTCP("a test", c.bound, port)
 		if err != nil {
 			t.Fatal(err)
 		}
-		who := sockets.Holder("tcp", c.asked, l.Addr().(*net.TCPAddr).Port)
+		who := sockets.Holder("tcp", c.asked, port)
 		if (who != "") != c.held {
 			t.Errorf("bound to %s, %s is held by %q", c.bound, c.asked, who)
 		}
