@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -377,8 +376,7 @@ func TestAgent_HTTPCheck_RunsAtOnceAndStopsWithItsService(t *testing.T) {
 
 // The target of the check disappears during the restart.
 func TestAgent_Restart_StatusIsKeptUntilTheFirstResult(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testutil.NoError(t, err)
+	l := testutil.Listen(t)
 	f := newFake()
 	cfg := testConfig(f)
 	cfg.DataDir = t.TempDir()

@@ -58,7 +58,7 @@ func redirectsLeadNowhere(t *testing.T) {
 
 func TestConfined_NoCheckGoesToTheAgent(t *testing.T) {
 	var conns atomic.Int32
-	api := httptest.NewUnstartedServer(http.NotFoundHandler())
+	api := testutil.UnstartedServer(t, http.NotFoundHandler())
 	api.Config.ConnState = func(net.Conn, http.ConnState) { conns.Add(1) }
 	api.Start()
 	defer api.Close()

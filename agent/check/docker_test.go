@@ -157,7 +157,7 @@ func TestDockerExec_EngineAway(t *testing.T) {
 		testutil.NoError(t, err)
 		return runner.Run(t.Context())
 	}
-	srv := httptest.NewUnstartedServer(&fakeEngine{exit: 126})
+	srv := testutil.UnstartedServer(t, &fakeEngine{exit: 126})
 	addr := srv.Listener.Addr().String()
 	testutil.Equal(t, run(addr, "c1", true, short).Skipped, true) // a starting dockerd listens, and does not respond
 	srv.Start()

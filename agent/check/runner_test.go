@@ -81,7 +81,8 @@ func TestHTTP(t *testing.T) {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	})
-	srv := httptest.NewServer(mux)
+	srv := testutil.UnstartedServer(t, mux)
+	srv.Start()
 	defer srv.Close()
 	for path, want := range map[string]string{
 		"/ok": "passing", "/created": "passing", "/busy": "warning", "/moved": "critical", "/gone": "critical",
@@ -106,8 +107,7 @@ func TestHTTP_TLS(t *testing.T) {
 }
 
 func TestTCP(t *testing.T) {
-	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", testutil.FreePort(t)))
-	testutil.NoError(t, err)
+	l := testutil.Listen(t)
 	addr := l.Addr().String()
 	expect(t, run(t, berth.CheckTarget{TCP: addr}), "passing", "TCP connect "+addr+": Success")
 	l.Close()
@@ -179,8 +179,7 @@ func TestScript_ChildThatKeepsTheOutputOpen(t *testing.T) {
 }
 
 func TestGRPC(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testutil.NoError(t, err)
+	l := testutil.Listen(t)
 	srv := grpc.NewServer()
 	h := health.NewServer()
 	healthpb.RegisterHealthServer(srv, h)

@@ -16,10 +16,7 @@ import (
 )
 
 func TestListen_TakenAddressIsNamed(t *testing.T) {
-	both, err := socket.Listen("127.0.0.1:0") // a port that is free for UDP and TCP
-	testutil.NoError(t, err)
-	addr := both.Addr.String()
-	testutil.NoError(t, both.Close())
+	addr := fmt.Sprint("127.0.0.1:", testutil.FreePort(t))
 	l, err := net.ListenPacket("udp", addr)
 	testutil.NoError(t, err)
 	defer l.Close()
@@ -33,7 +30,7 @@ func TestListen_TakenAddressIsNamed(t *testing.T) {
 }
 
 func TestListen_SecondTimeFails(t *testing.T) {
-	b, err := socket.Listen("127.0.0.1:0")
+	b, err := socket.Listen(fmt.Sprint("127.0.0.1:", testutil.FreePort(t)))
 	testutil.NoError(t, err)
 	if _, err := socket.Listen(b.Addr.String()); err == nil {
 		t.Fatal("two servers share a port")

@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -304,7 +303,8 @@ func (a *agent) overloaded(reason string) error {
 func TestLimits_HangingChecksHideNoFailure(t *testing.T) {
 	testutil.Long(t)
 	t.Parallel()
-	web := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	web := testutil.UnstartedServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	web.Start()
 	defer web.Close()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.NoError(t, err)

@@ -76,7 +76,8 @@ func TestSend_Command(t *testing.T) {
 }
 
 func TestSend_FailuresKeepTheURLSecret(t *testing.T) {
-	server := httptest.NewServer(http.RedirectHandler("/elsewhere", http.StatusFound))
+	server := testutil.UnstartedServer(t, http.RedirectHandler("/elsewhere", http.StatusFound))
+	server.Start()
 	c := &Config{Webhook: server.URL + "/s3cret"}
 	redirected := Send(t.Context(), c, hostile)
 	if want := server.URL + `/...", which is not followed`; !strings.Contains(fmt.Sprint(redirected), want) {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"sync/atomic"
 	"syscall"
@@ -41,6 +43,22 @@ func FreePort(t testing.TB) int {
 	}
 	t.Fatal("no port is free for both TCP and UDP")
 	return 0
+}
+
+// Listen listens for TCP on a FreePort of 127.0.0.1. It is for a test that closes the listener and then expects
+// connections to be refused: a port that the kernel has chosen may by then belong to another test.
+func Listen(t testing.TB) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", FreePort(t)))
+	NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// UnstartedServer is httptest.NewUnstartedServer with the listener of Listen.
+func UnstartedServer(t testing.TB, handler http.Handler) *httptest.Server {
+	t.Helper()
+	return &httptest.Server{Listener: Listen(t), Config: &http.Server{Handler: handler}}
 }
 
 // claimPort fails while another test has claimed the port.
