@@ -44,10 +44,10 @@ func TestDNS_RespondsAsTheLastRelease(t *testing.T) {
 		}
 		finishCatalog(server, members)
 
-		queries := dnsQueries()
-		atLeast(t, "queries for each configuration", len(queries), 5000)
 		var wg sync.WaitGroup
 		for _, p := range pairs {
+			queries := p.queries()
+			atLeast(t, "queries for "+p.name, len(queries), 5000)
 			wg.Go(func() { t.Run(p.name, func(t *testing.T) { p.compare(t, queries) }) })
 		}
 		wg.Wait()
@@ -111,9 +111,13 @@ var belowAddedDomain = regexp.MustCompile(`\.(proven|labels|added)\.example$`)
 // needsServers matches the names for which an agent without servers waits for seconds.
 var needsServers = regexp.MustCompile(`query|dc[29]|alias-far|node\.short|^closed\.consul`)
 
-// dnsQueries crosses all names with all types. Every client asks for A, and a different one is first for each name. For
+// queries crosses all names with all types. Every client asks for A, and a different one is first for each name. For
 // the other types, the clients whose queries may be forwarded take turns.
-func dnsQueries() (queries []dnsQuery) {
+//
+// An agent without servers drops its stored responses every second. What systemd-resolved gets depends on them, so there
+// it is always the first client.
+func (p *dnsPair) queries() (queries []dnsQuery) {
+	resolved := slices.IndexFunc(dnsClients, func(c dnsClient) bool { return c.name == "systemd-resolved" })
 	takeTurns := slices.DeleteFunc(slices.Clone(dnsClients), func(c dnsClient) bool {
 		return c.name == "public" || c.name == "systemd-resolved"
 	})
@@ -124,7 +128,9 @@ func dnsQueries() (queries []dnsQuery) {
 				continue
 			}
 			first := n % len(dnsClients)
-			if belowAddedDomain.MatchString(name) {
+			if p.alone {
+				first = resolved
+			} else if belowAddedDomain.MatchString(name) {
 				first = 0
 			}
 			for _, c := range slices.Concat(dnsClients[first:], dnsClients[:first]) {
