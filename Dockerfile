@@ -14,7 +14,7 @@ ARG GO_IMAGE
 # that names its own golang image needs no other one.
 ARG BASE_IMAGE=${GO_IMAGE:-alpine:3.22}
 # The classic builder sets neither BUILDPLATFORM nor TARGETARCH. "linux" is the engine's own platform.
-FROM --platform=${BUILDPLATFORM:-linux} ${GO_IMAGE:-golang:1.26} AS source
+FROM --platform=${BUILDPLATFORM:-linux} ${GO_IMAGE:-golang:1.27} AS source
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

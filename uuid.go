@@ -1,17 +1,9 @@
 package berth
 
-import (
-	"crypto/rand"
-	"fmt"
-)
+import "uuid"
 
 // NewUUID makes a random UUID (version 4 of RFC 9562).
-func NewUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:16])
-}
+func NewUUID() string { return uuid.NewV4().String() }
 
 // IsUUID tells whether s has the form of a UUID, in upper or lower case.
 func IsUUID(s string) bool {

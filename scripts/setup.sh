@@ -58,7 +58,7 @@ if ! command -v go >/dev/null && [ -x /usr/local/go/bin/go ]; then
 	say "Go is at /usr/local/go/bin: put it on the PATH"
 	missing+=("go on the PATH")
 elif ! command -v go >/dev/null; then
-	missing+=("Go 1.26 or newer from https://go.dev/dl")
+	missing+=("Go 1.27 or newer from https://go.dev/dl")
 fi
 need make make
 wanted=()

@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}
       - uses: actions/setup-go@v7
-        with: {go-version: "1.26", check-latest: true}
+        with: {go-version: "1.27", check-latest: true}
       - run: make publish-packages
         env:
           TAG: ${{ github.ref_name }}

@@ -18,7 +18,7 @@ jobs:
           fetch-depth: 0 # tests build earlier releases from the history
           persist-credentials: false
       - uses: actions/setup-go@v7
-        with: {go-version: "1.26", check-latest: true, cache: false} # Root does not use the runner's cache.
+        with: {go-version: "1.27", check-latest: true, cache: false} # Root does not use the runner's cache.
       - run: sudo env PATH="$PATH" CI=true make test-long
 
   vulnerabilities:
@@ -27,5 +27,5 @@ jobs:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}
       - uses: actions/setup-go@v7
-        with: {go-version: "1.26", check-latest: true}
+        with: {go-version: "1.27", check-latest: true}
       - run: make vulncheck

@@ -1,6 +1,6 @@
 # The failover controller, on MariaDB's image because its hooks need the client.
 # scripts/demo/failover-image.sh builds the same from the local toolchain.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 ARG MARIADB_IMAGE=mariadb:10.11
 FROM ${GO_IMAGE} AS build
 WORKDIR /src

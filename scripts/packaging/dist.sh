@@ -24,7 +24,7 @@ if [ "$(uname -s)" = Darwin ]; then
 fi
 [[ $version =~ ^[0-9A-Za-z][0-9A-Za-z.+~:_-]*$ ]] || fail "VERSION=$version is not a version such as 1.2.3"
 [[ $1 = stage || $version = [0-9]* ]] || fail "VERSION=$version: a package's version starts with a digit"
-command -v "$go" >/dev/null || fail "$go is not on the PATH: building needs Go 1.26 or newer"
+command -v "$go" >/dev/null || fail "$go is not on the PATH: building needs Go 1.27 or newer"
 
 # `git archive` writes the commit and its time into packaging/archived-commit.
 if [ -e .git ]; then

@@ -3,24 +3,17 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 time=${1:-30s}
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
 
 fuzz() {
 	# Without a limit most of the time would go into making inputs shorter.
-	go -C "$1" test -vet off -run '^$' -fuzzminimizetime 1x -fuzz "^$2\$" -fuzztime "$time" </dev/null | tee "$log"
-}
-
-# Go 1.26 can report the end of -fuzztime as a failure (go.dev/issue/75804).
-failed_by_time_limit() {
-	grep -qx '    context deadline exceeded' "$log" && ! grep -q 'Failing input' "$log"
+	go -C "$1" test -vet off -run '^$' -fuzzminimizetime 1x -fuzz "^$2\$" -fuzztime "$time" </dev/null
 }
 
 failed=()
 while IFS=: read -r file declaration; do
 	dir=$(dirname "$file") target=${declaration#func }
 	echo "==> $dir $target"
-	fuzz "$dir" "$target" || { failed_by_time_limit && fuzz "$dir" "$target"; } || failed+=("$dir $target")
+	fuzz "$dir" "$target" || failed+=("$dir $target")
 done < <(grep -roE '^func Fuzz\w*' --include='*_test.go' . | sort)
 if [ ${#failed[@]} -gt 0 ]; then
 	printf 'FAIL: %s\n' "${failed[@]}" >&2

@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 image=berth-standin-golang
-case $(go env GOVERSION) in go1.26*) ;; *) echo "golang-image: the local toolchain is $(go env GOVERSION), the stand-in needs go1.26" >&2; exit 1 ;; esac
+case $(go env GOVERSION) in go1.27*) ;; *) echo "golang-image: the local toolchain is $(go env GOVERSION), the stand-in needs go1.27" >&2; exit 1 ;; esac
 
 scripts/test/debroot.sh --fetch build/debroot/busybox busybox-static
 dir=$(mktemp -d)

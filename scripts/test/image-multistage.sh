@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the repository's Dockerfile as a user would (with a stand-in for golang:1.26 where it
+# Builds the repository's Dockerfile as a user would (with a stand-in for golang:1.27 where it
 # cannot be pulled), and checks both images: size, what they hold, and that an agent works in them.
 # Then BuildKit exports the target dist.
 set -euo pipefail

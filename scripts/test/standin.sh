@@ -178,7 +178,7 @@ for name in "$@"; do
 	mariadb) official=mariadb:10.11 ;;
 	traefik) official=traefik:v3.6 ;;
 	prometheus) official=prom/prometheus:v3.5.0 ;;
-	golang) official=golang:1.26 ;;
+	golang) official=golang:1.27 ;;
 	alpine) official=alpine:3.22 ;;
 	*) echo "standin: $name is unknown: say haproxy, nginx, nginx-srv, caddy, mariadb, traefik, prometheus, golang or alpine" >&2; exit 1 ;;
 	esac

@@ -1,12 +1,17 @@
 module berth/test/compat
 
-go 1.26.7
+go 1.27.0
 
 require (
-	github.com/hashicorp/consul/api v1.34.5
+	berth v0.0.0
+	github.com/hashicorp/consul/api v1.35.0
 	github.com/hashicorp/serf v0.10.4
 	github.com/prometheus/client_golang v1.23.2
 	github.com/prometheus/common v0.66.1
+	// This version and that of Traefik agree on Docker's client.
+	github.com/prometheus/prometheus v0.301.0
+	// The providers of Traefik 3.6 import Kubernetes' client, which takes minutes to compile.
+	github.com/traefik/traefik/v3 v3.4.5
 )
 
 require (
@@ -97,7 +102,7 @@ require (
 	golang.org/x/crypto v0.57.0 // indirect
 	golang.org/x/exp v0.0.0-20260218203240-3dfff04db8fa // indirect
 	golang.org/x/mod v0.41.0 // indirect
-	golang.org/x/net v0.59.0 // indirect
+	golang.org/x/net v0.60.0 // indirect
 	golang.org/x/oauth2 v0.30.0 // indirect
 	golang.org/x/sync v0.23.0 // indirect
 	golang.org/x/sys v0.48.0 // indirect
@@ -115,13 +120,5 @@ require (
 	k8s.io/klog/v2 v2.130.1 // indirect
 	k8s.io/utils v0.0.0-20240711033017-18e509b52bc8 // indirect
 )
-
-// The providers of Traefik 3.6 import Kubernetes' client, which takes minutes to compile.
-require github.com/traefik/traefik/v3 v3.4.5
-
-// This version and that of Traefik agree on Docker's client.
-require github.com/prometheus/prometheus v0.301.0
-
-require berth v0.0.0
 
 replace berth => ./testdata/berth

@@ -24,7 +24,7 @@ func TestCompose_UpIsTheDemo(t *testing.T) {
 	h := newDockerHost(t, "--config-file", config)
 	h.engine.Docker("rmi", "berth-webapp")
 	// The official names do no harm here: the engine ends with the test.
-	h.prepare(t, `docker tag "$(scripts/test/standin.sh golang)" golang:1.26`)
+	h.prepare(t, `docker tag "$(scripts/test/standin.sh golang)" golang:1.27`)
 	h.prepare(t, `docker tag "$(scripts/test/standin.sh alpine)" alpine:3.22`)
 	sh := newShell(t, h.command)
 	run := func(line string) {

@@ -1,6 +1,6 @@
 # The small web server of the demos and stacks. scripts/demo/webapp.sh builds the same from the local
 # toolchain.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 FROM ${GO_IMAGE} AS build
 WORKDIR /src
 COPY main.go .

@@ -24,7 +24,7 @@ func (b *syncBuffer) Write(p []byte) (int, error) {
 func (b *syncBuffer) WriteString(s string) (int, error) { return b.Write([]byte(s)) }
 
 var project = map[string]string{
-	"go.mod": "module sample\n\ngo 1.26\n",
+	"go.mod": "module sample\n\ngo 1.27\n",
 	"Makefile": `good: ; go test -vet off $(JSON) -run 'Passes|Skips' .
 nothing: ; go test -vet off $(JSON) -run Skips .
 bad: ; go test -vet off $(JSON) -run 'Passes|Fails' .

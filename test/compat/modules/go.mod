@@ -1,6 +1,6 @@
 module berth.test/compat/modules
 
-go 1.26.7
+go 1.27.0
 
 require (
 	github.com/go-kit/log v0.2.1

@@ -1,7 +1,7 @@
 // The tools of test/releases, apart from the dependencies of berth.
 module berth/test/releases/tools
 
-go 1.26.0
+go 1.27.0
 
 tool golang.org/x/exp/cmd/apidiff
 

@@ -2,4 +2,4 @@
 // versions that Traefik and Prometheus are pinned to. internal/testkit is a symbolic link.
 module berth
 
-go 1.26.0
+go 1.27.0
