@@ -1,15 +1,11 @@
 package transport
 
-//lint:file-ignore SA1019 as in transport.go
-
 import (
 	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
 	"time"
-
-	"golang.org/x/net/http2"
 )
 
 // protoGuest is what classify calls a guest's connection. It is no ALPN name, so no peer can
@@ -54,10 +50,5 @@ func (t *Transport) serveGuest(ctx context.Context, conn net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, guestLife)
 	defer cancel()
 	context.AfterFunc(ctx, func() { conn.Close() })
-	server := &http2.Server{MaxConcurrentStreams: guestStreams}
-	// Otherwise it shares channels with the whole process, which a simulation forbids. Without TLS this cannot fail.
-	_ = http2.ConfigureServer(new(http.Server), server)
-	server.ServeConn(conn, &http2.ServeConnOpts{
-		Context: ctx, BaseConfig: t.base, Handler: t.counted(t.guests.Handler),
-	})
+	t.serveHTTP2(ctx, conn, t.counted(t.guests.Handler), http.HTTP2Config{MaxConcurrentStreams: guestStreams}, nil)
 }

@@ -1,17 +1,12 @@
 package transport
 
-//lint:file-ignore SA1019 one connection with both raft and HTTP/2 needs the parts that net/http does not offer for a connection that is open already
-
 import (
 	"context"
 	"errors"
 	"net/http"
-	"net/http/httptrace"
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"golang.org/x/net/http2"
 )
 
 // connsPerPeer is how many HTTP/2 connections there are to one peer: more than one, so that small answers need not wait
@@ -33,8 +28,7 @@ func NotSent(err error) bool {
 
 // pool has the HTTP/2 connections to other agents' ports.
 type pool struct {
-	t  *Transport
-	h2 *http2.Transport
+	t *Transport
 
 	lanes    sync.WaitGroup // the goroutines of express connections
 	renewals atomic.Uint64
@@ -61,48 +55,39 @@ type slot struct {
 	failure atomic.Pointer[error] // of the last dial that has failed
 }
 
-// clientConn is an HTTP/2 connection with the connection below.
-type clientConn struct {
-	*http2.ClientConn
-	over *trackedConn
-}
-
-func newPool(t *Transport) *pool {
-	p := &pool{t: t, peers: map[string]*peer{}}
-	p.h2 = &http2.Transport{
-		AllowHTTP: true, DisableCompression: true, ReadIdleTimeout: idlePing, PingTimeout: pingTimeout,
-		StrictMaxConcurrentStreams: false, ConnPool: p,
-	}
-	return p
-}
-
-// GetClientConn is called by http2 for each request, and again when the peer closed the connection before it read the
-// request.
-func (p *pool) GetClientConn(req *http.Request, addr string) (*http2.ClientConn, error) {
-	cc, err := p.conn(req.Context(), addr)
-	if err != nil {
-		return nil, &notSentError{err}
-	}
-	return cc.ClientConn, nil
-}
-
-// MarkDead does nothing: dead connections refuse ReserveNewRequest.
-func (p *pool) MarkDead(*http2.ClientConn) {}
-
-// RoundTrip sends req to the port in its URL and returns when the header of the response is there. For errors see
-// NotSent.
+// RoundTrip sends req to the port in its URL and returns when the header of the response is there. A request that the
+// peer has turned away is sent again, at last on a new connection. For errors see NotSent.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	var sent atomic.Bool
-	trace := &httptrace.ClientTrace{WroteHeaderField: func(string, []string) { sent.Store(true) }, WroteHeaders: func() { sent.Store(true) }}
-	resp, err := t.pool.h2.RoundTrip(req.WithContext(httptrace.WithClientTrace(req.Context(), trace)))
-	if err == nil || NotSent(err) {
-		return resp, err
+	for retries := 0; ; retries++ {
+		cc, err := t.pool.conn(req.Context(), req.URL.Host)
+		if err != nil {
+			return nil, &notSentError{err}
+		}
+		resp, err := cc.send(req)
+		if err == nil || !turnedAway(err) || retries == connsPerPeer {
+			return resp, err
+		}
+		if req = rewound(req); req == nil {
+			return nil, err
+		}
 	}
-	var se http2.StreamError
-	if !sent.Load() || (errors.As(err, &se) && se.Code == http2.ErrCodeRefusedStream) {
-		return nil, &notSentError{err}
+}
+
+// rewound returns req with its body at the start, or nil if that cannot be read again.
+func rewound(req *http.Request) *http.Request {
+	if req.Body == nil || req.Body == http.NoBody {
+		return req
 	}
-	return nil, err
+	if req.GetBody == nil {
+		return nil
+	}
+	body, err := req.GetBody()
+	if err != nil {
+		return nil
+	}
+	again := *req
+	again.Body = body
+	return &again
 }
 
 // Forget closes the HTTP/2 and express connections to addr. It is for peers that have failed: requests to them end with an error at
@@ -139,7 +124,7 @@ func (p *pool) renew(stale []*trackedConn) {
 		for i := range pr.slots {
 			s := &pr.slots[i]
 			if cc := s.cc.Load(); cc != nil && slices.Contains(stale, cc.over) && s.cc.CompareAndSwap(cc, nil) {
-				cc.SetDoNotReuse()
+				cc.retire()
 			}
 		}
 	}
@@ -163,7 +148,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 	}
 	p.mu.Unlock()
 	s := pr.nextSlot()
-	if cc := s.cc.Load(); cc != nil && cc.ReserveNewRequest() {
+	if cc := s.cc.Load(); cc != nil && cc.reserve() {
 		return cc, nil
 	}
 	earlier := s.failure.Load()
@@ -174,7 +159,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 		return nil, ctx.Err()
 	}
 	old := s.cc.Load()
-	if old != nil && old.ReserveNewRequest() {
+	if old != nil && old.reserve() {
 		return old, nil
 	}
 	if failure := s.failure.Load(); failure != earlier {
@@ -187,17 +172,16 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 		}
 		return nil, err
 	}
-	h2c, err := p.h2.NewClientConn(conn)
+	cc, err := newClientConn(ctx, addr, conn, over)
 	if err != nil {
 		conn.Close()
 		return nil, err
 	}
-	cc := &clientConn{h2c, over}
 	s.cc.Store(cc)
 	if old != nil {
-		old.SetDoNotReuse() // closes it after the last stream
+		old.retire()
 	}
-	if !cc.ReserveNewRequest() {
+	if !cc.reserve() {
 		return nil, errors.New("new connection takes no request")
 	}
 	return cc, nil

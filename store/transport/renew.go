@@ -19,18 +19,12 @@ func (t *Transport) Drain(limit time.Duration) {
 	t.draining = true
 	t.mu.Unlock()
 	t.cfg.Listener.Close()
-	t.goAway()
+	t.goingAway.Fire()
 	until := time.Now().Add(limit)
 	time.Sleep(min(goAwayTime, limit))
 	for t.busy.Load() > 0 && time.Now().Before(until) {
 		time.Sleep(5 * time.Millisecond)
 	}
-}
-
-// goAway tells all peers to use a new connection for their next request. Requests on the old one continue.
-func (t *Transport) goAway() {
-	t.goingAway.Fire()
-	_ = t.goAwayServer.Shutdown(context.Background()) // this server has no connections: Shutdown only makes t.h2 send GOAWAY
 }
 
 // truster is a TLS under which a trusted peer can lose that trust.
@@ -45,7 +39,7 @@ func (t *Transport) Retire(ctx context.Context, grace time.Duration) {
 		return
 	}
 	t.cfg.Logger.Info("connections under a removed key are replaced", "connections", len(stale))
-	t.goAway()
+	t.goingAway.Fire()
 	t.pool.renew(stale)
 	for _, c := range stale {
 		if t.isRaft(c) { // raft dials again by itself

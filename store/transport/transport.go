@@ -1,7 +1,5 @@
 package transport
 
-//lint:file-ignore SA1019 one connection with both raft and HTTP/2 needs the parts that net/http does not offer for a connection that is open already
-
 import (
 	"context"
 	"crypto/tls"
@@ -17,8 +15,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/net/http2"
 
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
@@ -75,16 +71,13 @@ type Config struct {
 type Transport struct {
 	cfg   Config
 	raft  *portshare.Listener // closed: raft has no connections any more
-	h2    *http2.Server
-	base  *http.Server
 	pool  *pool
 	hints hints
 
 	guests Guests
 
-	goAwayServer *http.Server     // its Shutdown makes h2 send GOAWAY
-	goingAway    signal.Broadcast // the same for express connections
-	busy         atomic.Int64     // requests that Drain waits for
+	goingAway signal.Broadcast // makes incoming connections send their peers away
+	busy      atomic.Int64     // requests that Drain waits for
 
 	wg             sync.WaitGroup // connections' and handlers' goroutines
 	perHost        perHost
@@ -111,13 +104,9 @@ func New(cfg Config) *Transport {
 	t := &Transport{
 		cfg: cfg, hints: hints{log: cfg.Logger}, conns: map[*trackedConn]struct{}{}, perHost: perHost{limit: cfg.ConnsPerAddr},
 		raft: portshare.NewListener(context.Background(), cfg.Listener.Addr()),
-		h2:   &http2.Server{MaxConcurrentStreams: maxStreams, ReadIdleTimeout: serverIdlePing, PingTimeout: pingTimeout},
-		base: &http.Server{ReadHeaderTimeout: cfg.Handshake, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug)},
 	}
-	t.goAwayServer = &http.Server{ReadHeaderTimeout: cfg.Handshake}
-	_ = http2.ConfigureServer(t.goAwayServer, t.h2) // fails only for a TLS configuration, and there is none
 	t.expressPerHost.limit = cfg.ConnsPerAddr
-	t.pool = newPool(t)
+	t.pool = &pool{t: t, peers: map[string]*peer{}}
 	return t
 }
 
@@ -198,7 +187,8 @@ func (t *Transport) serveConn(ctx context.Context, raw *countedConn, h http.Hand
 		c.Close()
 	default:
 		ctx = context.WithValue(ctx, peerKey{}, c.peer) // only this goroutine writes it
-		t.h2.ServeConn(conn, &http2.ServeConnOpts{Context: ctx, BaseConfig: t.base, Handler: h})
+		limits := http.HTTP2Config{MaxConcurrentStreams: maxStreams, SendPingTimeout: serverIdlePing, PingTimeout: pingTimeout}
+		t.serveHTTP2(ctx, conn, h, limits, goAway)
 		c.Close()
 	}
 }
