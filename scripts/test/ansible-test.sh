@@ -99,7 +99,8 @@ ok "clients become servers" cluster server1 5 5
 old=$work/0.3.0
 mkdir "$old"
 git archive 4f92454 | tar -x -C "$old"
-env -u MAKEFLAGS make -s -C "$old" deb GZIP_LEVEL=0 >"$work/log" 2>&1 || fail "the package of 0.3.0"
+env -u MAKEFLAGS make -s -C "$old" deb GO="$PWD/scripts/test/go-as-released.sh" GZIP_LEVEL=0 >"$work/log" 2>&1 ||
+	fail "the package of 0.3.0"
 old_deb=$(echo "$old"/dist/*.deb)
 fresh server1 server2 server3 client1 client2
 inventory "$servers" client1 "berth_deb=$old_deb"

@@ -41,6 +41,18 @@ func Before(commit, other string) bool { return slices.Index(All, commit) < slic
 // the dependencies are compiled once.
 const GoFlags = "GOFLAGS=-trimpath -gcflags=all=-dwarf=false"
 
+// Go returns the go command that compiles a release as it was released.
+func Go(t testing.TB) string {
+	t.Helper()
+	root, err := checkout()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(root, "scripts/test/go-as-released.sh")
+}
+
+func checkout() (string, error) { return output(exec.Command("git", "rev-parse", "--show-toplevel")) }
+
 // Binary returns the path of berth as built from commit. The caller must not change the file.
 // Without the commit in the history the test is skipped, or fails under CI=true.
 func Binary(t testing.TB, commit string) string {
@@ -48,7 +60,7 @@ func Binary(t testing.TB, commit string) string {
 	source := Source(t, commit)
 	path := filepath.Join(filepath.Dir(source), "berth")
 	err := createOnce(path, func(tmp string) error {
-		cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", tmp, "./cmd/berth")
+		cmd := exec.Command(Go(t), "build", "-trimpath", "-buildvcs=false", "-o", tmp, "./cmd/berth")
 		cmd.Dir = source
 		// The flags of the test run, such as -race or -tags, are not those of a release.
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", GoFlags, "GOWORK=off")
@@ -93,7 +105,7 @@ func cacheDir() string {
 
 func extract(hash, dir string) error {
 	// In a subdirectory, git archives that subdirectory only.
-	root, err := output(exec.Command("git", "rev-parse", "--show-toplevel"))
+	root, err := checkout()
 	if err != nil {
 		return err
 	}
