@@ -44,7 +44,7 @@ var confined = map[string][]string{
 var pure = []string{"internal/acl", "internal/limits", "internal/netaddr", "internal/text/plain", "internal/serviceurl", "internal/text/servicename", "internal/text/spelling",
 	"internal/choice", "internal/domains", "internal/proxied", "internal/setting", "internal/wanaddr",
 	"internal/dropin/traefik", "registrator/labels", "registrator/internal/secrets", "registrator/internal/proxylabels",
-	"registrator/internal/constraint", "registrator/internal/tagtemplate"}
+	"registrator/internal/constraint", "registrator/internal/tagtemplate", "internal/text/jsonerr"}
 
 // impure is what they may not use: packages, and names of packages that are harmless otherwise.
 var impure = []string{"context", "log/slog", "math/rand", "math/rand/v2", "net/http", "os", "os/exec", "syscall",

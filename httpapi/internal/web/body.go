@@ -223,7 +223,7 @@ func (c *Call) DecodeLax(v any) error {
 		return berth.Invalid(DecodeFailed + err.Error())
 	}
 	if err := c.DecodeJSON(b, v, json.Unmarshal); err != nil {
-		return berth.Invalid(DecodeFailed + withStableTypeNames(err).Error())
+		return berth.Invalid(DecodeFailed + withStableTypeNames(err, v).Error())
 	}
 	return c.LimitValues(v)
 }
@@ -236,7 +236,7 @@ func DecodeStrict(b []byte, v any) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(v); err != nil {
-		return explainDecode(withStableTypeNames(err))
+		return explainDecode(withStableTypeNames(err, v))
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("unexpected data after the JSON value")

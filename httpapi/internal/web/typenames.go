@@ -6,6 +6,8 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+
+	"berth/internal/text/jsonerr"
 )
 
 // The errors of encoding/json and of filters name Go types, and clients get that text. These tables keep it the same
@@ -27,9 +29,9 @@ var (
 	ownType = regexp.MustCompile(`\b(apitypes|model|\w+api)\.\w+`)
 )
 
-// withStableTypeNames returns an error of encoding/json with the names of types that clients know.
-func withStableTypeNames(err error) error {
-	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+// withStableTypeNames returns an error of decoding into root with the names of types that clients know.
+func withStableTypeNames(err error, root any) error {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](jsonerr.ByFields(err, root))
 	if !ok {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+
+	"berth/internal/text/jsonerr"
 )
 
 const jsonString = `"(?:[^"\\\n]|\\.)*"`
@@ -39,7 +41,7 @@ func DecodeJSON(data []byte, v any) error {
 		return err
 	}
 	text = StrictJSON(text)
-	err = json.Unmarshal(text, v)
+	err = jsonerr.ByFields(json.Unmarshal(text, v), v)
 	var syntax *json.SyntaxError
 	var mismatch *json.UnmarshalTypeError
 	switch {
