@@ -1,8 +1,9 @@
-// Package jsonerr words the errors of encoding/json as every release of berth does, since clients and scripts get them.
+// Package jsonerr words the errors of encoding/json as the releases of berth do, since clients and scripts get them.
 package jsonerr
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"reflect"
@@ -13,6 +14,9 @@ import (
 // struct and the fields that lead there, as they are declared. encoding/json has the root, and the input's own keys and
 // indexes.
 func ByFields(err error, root any) error {
+	if corrupt, ok := errors.AsType[base64.CorruptInputError](err); ok {
+		return corrupt
+	}
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	at := reflect.TypeOf(root)
 	if !ok || wrong.Struct != at.Elem().Name() { // or it is from the UnmarshalJSON of a part, which has another root

@@ -50,6 +50,14 @@ func TestByFields(t *testing.T) {
 	}
 }
 
+func TestByFields_SaysThatBytesAreBase64(t *testing.T) {
+	var v struct{ Value []byte }
+	err := jsonerr.ByFields(json.Unmarshal([]byte(`{"Value":"YQ=!"}`), &v), &v)
+	if want := "illegal base64 data at input byte 2"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
 func TestByFields_LeavesOtherErrors(t *testing.T) {
 	for _, err := range []error{nil, io.ErrUnexpectedEOF} {
 		if got := jsonerr.ByFields(err, nil); got != err {
