@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -351,14 +352,15 @@ func (s *Server) Run(ctx context.Context) error {
 
 func (s *Server) newServer() *http.Server {
 	return &http.Server{
-		Handler:           s.limiter.GuardSpare(s.Handler(), s.updatesTTL),
-		ReadHeaderTimeout: s.cfg.Limits.HandshakeTimeout, // bounds the TLS handshake, too
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    s.cfg.Limits.MaxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
-		BaseContext:       s.listenerContext,
-		ConnContext:       connlimit.ConnContext,
-		ConnState:         connlimit.ConnState,
+		Handler:             s.limiter.GuardSpare(s.Handler(), s.updatesTTL),
+		ReadHeaderTimeout:   s.cfg.Limits.HandshakeTimeout, // bounds the TLS handshake, too
+		IdleTimeout:         idleTimeout,
+		MaxHeaderBytes:      s.cfg.Limits.MaxHeaderBytes,
+		MaxHeaderValueCount: math.MaxInt, // their size is the only limit
+		ErrorLog:            slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		BaseContext:         s.listenerContext,
+		ConnContext:         connlimit.ConnContext,
+		ConnState:           connlimit.ConnState,
 	}
 }
 

@@ -182,6 +182,16 @@ func TestLimits_Headers(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 }
 
+func TestLimits_HeadersCountOnlyByTheirSize(t *testing.T) {
+	_, addr := running(t, func(*httpapi.Config) {})
+	conn := dial(t, addr)
+	_, err := io.WriteString(conn, "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n"+strings.Repeat("X-Small: x\r\n", 2000)+"\r\n")
+	testutil.NoError(t, err)
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	testutil.NoError(t, err)
+	testutil.Equal(t, response.StatusCode, 200)
+}
+
 // The log and the metrics stream until the client goes away, and end with the server.
 func TestStreams_EndWithTheServer(t *testing.T) {
 	sink := metrics.NewInmemSink(50*time.Millisecond, time.Minute)

@@ -185,3 +185,16 @@ func TestRedial_ClosesAConnectionAfterItsLastRequest(t *testing.T) {
 	testutil.NoError(t, <-held)
 	awaitClose("busy")
 }
+
+// An agent forwards one value for each prefix of keys that it blocks.
+func TestRoundTrip_CarriesManyHeaderValues(t *testing.T) {
+	from := transport.New(transport.Config{Logger: testutil.Logger(t)})
+	defer from.Close()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+serve(t, nil).Addr().String(), nil)
+	testutil.NoError(t, err)
+	req.Header["Berth-Blocked-Keys"] = strings.Fields(strings.Repeat("prefix ", 2000))
+	resp, err := from.RoundTrip(req)
+	testutil.NoError(t, err)
+	testutil.NoError(t, resp.Body.Close())
+	testutil.Equal(t, resp.StatusCode, http.StatusOK)
+}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptrace"
@@ -23,6 +24,7 @@ func (t *Transport) serveHTTP2(ctx context.Context, conn net.Conn, h http.Handle
 	// Only Shutdown sends GOAWAY, and a server is of no use after it. So each connection has its own.
 	server := &http.Server{
 		HTTP2: &limits, ReadHeaderTimeout: t.cfg.Handshake, ErrorLog: slog.NewLogLogger(t.cfg.Logger.Handler(), slog.LevelDebug),
+		MaxHeaderValueCount: math.MaxInt, // forwarded requests have one for each blocked prefix of keys
 	}
 	h2 := new(http2.Server)
 	_ = http2.ConfigureServer(server, h2) // fails only for a TLS configuration, and there is none
