@@ -23,7 +23,7 @@ type (
 	}
 )
 
-// With GOEXPERIMENT=nojsonv2, json.Unmarshal itself returns the wanted texts.
+// The wanted texts are those of json.Unmarshal in Go 1.26.
 func TestByFields(t *testing.T) {
 	const cannot = "json: cannot unmarshal "
 	for _, c := range []struct {
