@@ -11,7 +11,7 @@ package setting
 
 import (
 	"crypto/sha256"
-	"fmt"
+	"uuid"
 
 	"berth"
 )
@@ -46,5 +46,5 @@ func (k Kind) Query(value berth.ServiceQuery) *berth.PreparedQuery {
 
 func (k Kind) id(subject string) string {
 	b := sha256.Sum256([]byte(k.Prefix() + subject))
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
+	return uuid.UUID(b[:16]).String()
 }

@@ -7,13 +7,13 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"berth/internal/datadir/format"
 )
@@ -44,13 +44,9 @@ type fixed struct {
 }
 
 // ID is the public name of the token, by which it is listed and revoked.
-func (t Token) ID() string { return uuid(t.Accessor[:]) }
+func (t Token) ID() string { return uuid.UUID(t.Accessor).String() }
 
 func (t Token) String() string { return "join token " + t.ID() }
-
-func uuid(b []byte) string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
 
 // Encode returns the token as one word that needs no quotes in a shell or in YAML.
 func (t Token) Encode() string {

@@ -5,10 +5,10 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/json"
-	"fmt"
 	"net"
 	"net/http"
 	"time"
+	"uuid"
 
 	"berth"
 	"berth/internal/join/clusterid"
@@ -68,7 +68,7 @@ func (w *Watcher) describe(other Server) Server {
 
 func (w *Watcher) issuer() jointoken.Issuer {
 	b := sha256.Sum256([]byte(clusterid.Family(w.cfg.Directory.Home.ID())))
-	return jointoken.Issuer{Accessor: Accessor, SecretID: fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])}
+	return jointoken.Issuer{Accessor: Accessor, SecretID: uuid.UUID(b[:16]).String()}
 }
 
 // GuestTLS is the configuration for a guest that names Accessor.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"berth"
 	"berth/internal/join/jointoken"
@@ -51,9 +52,7 @@ func ID(node string, server bool) string {
 	return formatID(b[:])
 }
 
-func formatID(b []byte) string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:16])
-}
+func formatID(b []byte) string { return uuid.UUID(b[:16]).String() }
 
 // hostTokenID is the ID of the token of a node in this datacenter. Those of the primary's servers are global, so a
 // server of the same name elsewhere needs another ID.
