@@ -63,7 +63,7 @@ func TestStandby(t *testing.T) {
 	l.ShareCompose()
 	old := filepath.Join(l.Shared, "old")
 	// 0.3.0 has no standby, so a rollback to it must leave the unit inactive.
-	lab.Must(t, "make", "-s", "-C", testrelease.Source(t, testrelease.Fourth), "deb", "GO="+testrelease.Go(t),
+	lab.Must(t, "make", "-s", "-C", testrelease.Source(t, testrelease.Fourth), "deb", "GO="+testrelease.Compiler(t),
 		"VERSION=0.3.0", "DIST="+old, "GZIP_LEVEL=0")
 	testutil.NoError(t, os.WriteFile(filepath.Join(l.Shared, "lookups.py"), []byte(lookupLoop), 0o644))
 	t.Cleanup(func() {

@@ -69,7 +69,8 @@ func (l *Lab) BuildPackage() {
 func (l *Lab) BuildRelease(commit string) string {
 	source := filepath.Join(l.T.TempDir(), "source") // building writes there
 	Must(l.T, "cp", "-r", testrelease.Source(l.T, commit), source)
-	Must(l.T, "make", "-s", "-C", source, "deb", "GO="+testrelease.Go(l.T), "DIST="+filepath.Join(l.Shared, commit), "GZIP_LEVEL=0")
+	Must(l.T, "make", "-s", "-C", source, "deb", "GO="+testrelease.Compiler(l.T),
+		"DIST="+filepath.Join(l.Shared, commit), "GZIP_LEVEL=0")
 	return "/shared/" + commit + "/berth_*.deb"
 }
 

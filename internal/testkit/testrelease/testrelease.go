@@ -41,8 +41,8 @@ func Before(commit, other string) bool { return slices.Index(All, commit) < slic
 // the dependencies are compiled once.
 const GoFlags = "GOFLAGS=-trimpath -gcflags=all=-dwarf=false"
 
-// Go returns the go command that compiles a release as it was released.
-func Go(t testing.TB) string {
+// Compiler returns the go command for builds of releases.
+func Compiler(t testing.TB) string {
 	t.Helper()
 	root, err := checkout()
 	if err != nil {
@@ -60,7 +60,7 @@ func Binary(t testing.TB, commit string) string {
 	source := Source(t, commit)
 	path := filepath.Join(filepath.Dir(source), "berth")
 	err := createOnce(path, func(tmp string) error {
-		cmd := exec.Command(Go(t), "build", "-trimpath", "-buildvcs=false", "-o", tmp, "./cmd/berth")
+		cmd := exec.Command(Compiler(t), "build", "-trimpath", "-buildvcs=false", "-o", tmp, "./cmd/berth")
 		cmd.Dir = source
 		// The flags of the test run, such as -race or -tags, are not those of a release.
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", GoFlags, "GOWORK=off")
