@@ -153,7 +153,7 @@ service:read. ` + "`?advice`" + ` adds the warnings that leave the exit status o
 |---|---|
 | ` + "`ID`" + `, ` + "`Kind`" + `, ` + "`Severity`" + `, ` + "`Datacenter`" + ` | ` + "`ID`" + ` is stable while the problem is open |
 | ` + "`What`" + `, ` + "`Since`" + `, ` + "`Why`" + `, ` + "`Remedy`" + ` | for people; except for crashes, ` + "`Since`" + ` resets when the leader changes or the reporting agent restarts |
-| ` + "`Node`" + `, ` + "`Service`" + `, ` + "`Container`" + `, ` + "`Nodes`" + ` | the subject |
+| ` + "`Node`" + `, ` + "`Service`" + `, ` + "`Container`" + `, ` + "`Nodes`" + `, ` + "`Services`" + ` | the subject |
 | ` + "`Down`" + ` | services left without a healthy instance |
 | ` + "`ExitCode`" + ` | of a crash |
 | ` + "`Dismissible`" + ` | true for a crash and for every warning |

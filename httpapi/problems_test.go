@@ -100,3 +100,15 @@ func TestProblems_WhoMayDismissAndUndismiss(t *testing.T) {
 		testutil.Equal(t, h.do("DELETE", path+"?host="+node, "", "X-Consul-Token", "n1").Code, want)
 	}
 }
+
+func TestProblems_NameNoHiddenHostOrService(t *testing.T) {
+	monitor := &fakeMonitor{worseFrom: time.Now().Add(time.Hour), list: []problems.Problem{
+		{Kind: problems.KindServiceDown, Service: "web", Nodes: []string{"secret"}, Why: "on secret", Remedy: "Read its log on secret."},
+		{Kind: problems.KindRouteUnproven, Node: "n1", Service: "web", Services: []string{"web", "secret.lan"}},
+	}}
+	h := newHarness(t, func(c *httpapi.Config) { c.Monitor = monitor })
+	h.store.tokens = map[string]*acl.Rights{"reader": rightsOf(t, `node "n1" { policy = "read" } service "web" { policy = "read" }`)}
+	body := h.do("GET", "/v1/health/problems?advice", "", "X-Consul-Token", "reader").Body.String()
+	testutil.Equal(t, strings.Contains(body, "route-unproven") && strings.Contains(body, "service-down"), true)
+	testutil.Equal(t, strings.Contains(body, "secret"), false)
+}

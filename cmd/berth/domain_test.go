@@ -1,13 +1,10 @@
 package main
 
 import (
-	"encoding/json"
-	"fmt"
 	"strings"
 	"testing"
 
 	"berth"
-	"berth/internal/proxied"
 	"berth/internal/testkit/testutil"
 )
 
@@ -65,37 +62,4 @@ func TestDomain_ALeaderWithoutProof(t *testing.T) {
 
 	a = newFakeAgent(t, map[string]string{route: `400|Request decode failed: json: unknown field "Proof"`})
 	a.ask(t, "domain", "add", "-proof", "example.com").mustSay(t, 1, "too old for -proof", "nothing has changed")
-}
-
-func TestDoctor_NotesFailedProofs(t *testing.T) {
-	t.Parallel()
-	entries := map[string][]berth.HealthEntry{}
-	register := func(node, name string, proof proxied.Proof, more ...string) {
-		meta := map[string]string{proxied.MetaScheme: "https", proxied.MetaProof: string(proof), proxied.MetaUnproven: "it sends 404"}
-		for _, key := range more {
-			meta[key] = "true"
-		}
-		entries[name] = append(entries[name], berth.HealthEntry{Node: &berth.Node{Name: node}, Service: &berth.ServiceInstance{Meta: meta}})
-	}
-	register("a", "lone.lan", proxied.Unserved)
-	register("a", "moved.lan", proxied.Served)
-	register("b", "moved.lan", proxied.Unserved, proxied.MetaLeftAlone)
-	register("a", "fine-elsewhere.lan", proxied.Unserved, proxied.MetaLeftAlone)
-	register("a", "fine-on-another-port.lan", proxied.Partly)
-	register("a", "fine-but-guarded.lan", proxied.Served)
-	register("b", "fine-but-guarded.lan", proxied.Unserved, proxied.MetaPaths)
-	register("c", "fine-but-guarded.lan", proxied.Pending)
-	answers := map[string]string{"GET /v1/health/problems": "[]", "GET /v1/catalog/datacenters": `["dc1"]`}
-	var names []string
-	for name, list := range entries {
-		body, err := json.Marshal(list)
-		testutil.NoError(t, err)
-		answers["GET /v1/health/service/"+name] = string(body)
-		names = append(names, fmt.Sprintf("%q:[]", name))
-	}
-	answers["GET /v1/catalog/services"] = "{" + strings.Join(names, ",") + "}"
-	r := newFakeAgent(t, answers).ask(t, "doctor")
-	r.mustSay(t, 0, "lone.lan on a, moved.lan on b.", "`berth explain NAME`")
-	r.mustNotSay(t, "fine")
-	testutil.Equal(t, r.stdout, "No problems.\n")
 }

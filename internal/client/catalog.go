@@ -100,9 +100,6 @@ func (c Catalog) WANCoordinates(ctx context.Context) ([]berth.DatacenterCoordina
 	return get[[]berth.DatacenterCoordinates](ctx, c.c, "/v1/coordinate/datacenters", nil)
 }
 
-// Queries for the services that have host names, and for those of which a proxy has failed to serve one.
-var (
-	WithHostNames = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta or ServiceMeta[%q] matches %s",
-		proxied.MetaScheme, berth.MetaNames, Quote(`\.( |=|$)`))}
-	WithFailedProofs = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta", proxied.MetaUnproven)}
-)
+// WithHostNames is the query for the services that have host names.
+var WithHostNames = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta or ServiceMeta[%q] matches %s",
+	proxied.MetaScheme, berth.MetaNames, Quote(`\.( |=|$)`))}

@@ -32,6 +32,7 @@ type instance struct {
 
 type service struct {
 	Service
+	entries   []*berth.HealthEntry
 	instances []placed
 	failed    []failure // by a check of their own
 	warned    []failure
@@ -91,6 +92,7 @@ func (c *catalog) service(name string) *service {
 // addService counts the healthy instances of a service, and returns those with a check that does not pass.
 func (c *catalog) addService(entries []*berth.HealthEntry) (troubled []*instance) {
 	s, claimed := c.service(entries[0].Service.Name), len(choice.Claiming(entries)) > 0
+	s.entries = entries
 	// The facts have a check for each host that has been silent for long enough, so the agent's first doubts do not count.
 	rules := c.Rules.Remote()
 	rules.OnlyPassing = rules.OnlyPassing || c.strict > 0 // a name that is empty on one host is down

@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"berth"
-	"berth/internal/text/plain"
 )
 
 // unhealthyAfter keeps a server that misses one heartbeat from being a problem.
 const unhealthyAfter = 10 * time.Second
 
-// PromotedWithin is autopilot's default stabilization time, its interval, and a margin.
-const PromotedWithin = 30 * time.Second
+// promotedWithin is autopilot's default stabilization time, its interval, and a margin.
+const promotedWithin = 30 * time.Second
 
 func isServer(m berth.Member) bool { return m.Tags["role"] == "consul" }
 
@@ -202,34 +201,22 @@ func (f *Facts) effectOnQuorum(node string) string {
 // awaitsPromotion reports whether a server has joined so recently that autopilot does not let it vote yet.
 func (f *Facts) awaitsPromotion() bool {
 	return slices.ContainsFunc(f.Autopilot.Servers, func(s berth.ServerHealth) bool {
-		return !s.Voter && f.mayVote(s.Name) && f.Now.Sub(s.StableSince) < PromotedWithin
+		return !s.Voter && f.mayVote(s.Name) && f.Now.Sub(s.StableSince) < promotedWithin
 	})
 }
 
 // mayVote reports whether a server is alive and is not a read replica.
 func (f *Facts) mayVote(node string) bool {
 	return slices.ContainsFunc(f.Members, func(m berth.Member) bool {
-		return m.Name == node && WantsVote(m)
+		return m.Name == node && wantsVote(m)
 	})
-}
-
-// WantsVote reports whether a server runs, and is no read replica.
-func WantsVote(m berth.Member) bool {
-	return m.Status == berth.MemberAlive && m.Tags["nonvoter"] != "1"
-}
-
-// StrayVote describes a voter that belongs to no host.
-func StrayVote(id string) (why, remedy string) {
-	return "a vote belongs to no host, as after a server was installed again as a client",
-		"Run `berth operator raft remove-peer -id " + plain.Shell(id) + "` on a server. Then add a server in its place."
 }
 
 // tolerance reports a cluster that stops with the next failure. A lone server is a choice.
 func (f *Facts) tolerance() []Problem {
 	q := f.quorum()
 	if q.tolerance == 0 && len(q.strays) > 0 {
-		why, remedy := StrayVote(q.strays[0])
-		return []Problem{KindNoFailureTolerance.New(Problem{Datacenter: f.Datacenter, Why: why, Remedy: remedy})}
+		return []Problem{KindNoFailureTolerance.New(f.strayVote(q.strays[0]))}
 	}
 	if q.tolerance > 0 || q.explained || q.voters < 2 || len(q.unhealthy) == 0 && f.awaitsPromotion() {
 		return nil
@@ -238,7 +225,7 @@ func (f *Facts) tolerance() []Problem {
 	p.Why = "two servers vote, and writes stop if either fails"
 	for _, m := range f.Members {
 		votes := func(s berth.ServerHealth) bool { return s.Name == m.Name && s.Voter }
-		if isServer(m) && f.mayVote(m.Name) && !slices.ContainsFunc(f.Autopilot.Servers, votes) {
+		if wantsVote(m) && !slices.ContainsFunc(f.Autopilot.Servers, votes) {
 			p.Why += "; this server runs, but has no vote: " + m.Name
 			p.Remedy = "The leader gives it a vote once it keeps up. If that takes minutes, run `berth health` there."
 		}

@@ -51,10 +51,10 @@ func (r *Report) addProblemOf(node string, c berth.ContainerReport, overdue func
 		p.Node, p.Container = node, c.Name
 		return p.Kind.New(p, node, c.Name)
 	}
-	p := containerProblem(&c, overdue)
+	p := containerProblem(node, &c, overdue)
 	if p.Kind == KindMisspeltLabel && isDismissed(complete(p)) {
 		c.Misspelt = nil
-		if next := containerProblem(&c, overdue); next.Kind != "" {
+		if next := containerProblem(node, &c, overdue); next.Kind != "" {
 			p = next
 		}
 	}
@@ -72,7 +72,7 @@ func isNamed(c *berth.ContainerReport, port berth.PortReport) bool {
 }
 
 // containerProblem returns the container's first problem, or one without a Kind.
-func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Problem {
+func containerProblem(node string, c *berth.ContainerReport, overdue func(string) bool) Problem {
 	for _, port := range c.Ports {
 		if port.Reason == reasonDeregistered && overdue(port.ServiceID) {
 			why := "the check was critical for so long that its service was deregistered"
@@ -87,7 +87,7 @@ func containerProblem(c *berth.ContainerReport, overdue func(string) bool) Probl
 	if len(c.Misspelt) > 0 {
 		return Problem{Kind: KindMisspeltLabel, Service: service, Why: labels}
 	}
-	if why, remedy := whyUnregistered(c); why != "" {
+	if why, remedy := whyUnregistered(node, c); why != "" {
 		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: strings.TrimSuffix(excerpt(why)+"; "+labels, "; "), Remedy: remedy}
 	}
 	if labels != "" && (service != "" || c.Reason == reasonUnnamed) { // an instance that has lost its check looks healthy
@@ -118,7 +118,7 @@ func labelReports(reports []string) (text string) {
 }
 
 // whyUnregistered is empty unless the container asks for a name, and lacks it by mistake.
-func whyUnregistered(c *berth.ContainerReport) (why, remedy string) {
+func whyUnregistered(node string, c *berth.ContainerReport) (why, remedy string) {
 	if len(c.Named) == 0 {
 		return "", ""
 	}
@@ -139,8 +139,11 @@ func whyUnregistered(c *berth.ContainerReport) (why, remedy string) {
 	case reason == "", advice.OnPurpose, reason == reasonDeregistered, reason == reasonFlapping:
 		return "", "" // deliberate, or part of a crash
 	}
-	if rest, repeats := strings.CutPrefix(detail, strings.ToLower(advice.Title)); repeats && advice.Title != "" {
-		return advice.Title + rest, advice.Remedy
+	if remedy = advice.Remedy; advice.Try != "" {
+		remedy += " Try `" + advice.Try + "` on " + node + "."
 	}
-	return strings.TrimSuffix(cmp.Or(advice.Title, reason)+": "+detail, ": "), advice.Remedy
+	if rest, repeats := strings.CutPrefix(detail, strings.ToLower(advice.Title)); repeats && advice.Title != "" {
+		return advice.Title + rest, remedy
+	}
+	return strings.TrimSuffix(cmp.Or(advice.Title, reason)+": "+detail, ": "), remedy
 }

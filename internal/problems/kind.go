@@ -26,6 +26,7 @@ type row struct {
 	openWhile string // for docs/reference/problems.md; variants have none
 
 	advice      bool // requests still arrive, so `berth doctor` lists the problem without failing
+	note        bool // advice that `berth doctor` prints on stderr, because scripts expect "No problems." beside it
 	dismissible bool // its agent stores a dismissal in Dismissals; those of other warnings go to the WarningStore
 }
 

@@ -180,6 +180,10 @@ var (
 		what:      "The proxy on $node will soon lack a certificate for $service",
 		remedy:    "Renew it, or read in the proxy's log why that fails. `berth domain add` with the domain makes the hosts look again.",
 		openWhile: "the certificate of such a name is in the last tenth of its life; `berth doctor` still exits with 0"})
+	KindRouteUnproven = declare("route-unproven", row{severity: Warning, advice: true, note: true,
+		what:      "The proxy on $node has not served $service",
+		remedy:    "Repair the proxy's route: `berth domain list` shows all such names. If the name works, run `berth doctor -dismiss $id`.",
+		openWhile: "a name in proxy labels has never passed its [proof](../domain.md#proof) on a host, and is not left alone; a [note](#notes)"})
 	KindDNSMeta = declare("dns-meta", row{severity: Warning,
 		what:   "$service has a wrong DNS setting",
 		remedy: "Correct the instance's metadata, or its SERVICE_DNS_ label or variable.",
@@ -198,28 +202,28 @@ var (
 		openWhile: "a service's container has [crashed](#crashes) or failed to start"})
 	kindFailedStart = declare("crash/start", row{severity: Warning,
 		what:   "Container $container failed to start on $node",
-		remedy: "Repair what Docker's error names. " + crashRemedy})
+		remedy: "Repair what Docker's error names. " + crashRemedy + " To start it, run `docker start $container` on $node."})
 	KindServiceLost = declare("service-lost", row{severity: Warning, dismissible: true,
 		what:      "$node has lost the registration of $service",
 		remedy:    "If you no longer need it there, run `berth doctor -dismiss $id`.",
 		openWhile: "a host lacks a service that the API had registered before it [lost its data](../recovery.md#register-devices-again)"})
 	KindMisspeltLabel = declare("misspelt-label", row{severity: Warning, topic: "container",
-		what:      "Container $container has a misspelt label",
+		what:      "Container $container has a misspelt label (on $node)",
 		remedy:    labelRemedy,
 		openWhile: "a label is misspelt"})
 	KindIgnoredLabel = declare("ignored-label", row{severity: Warning, topic: "container",
-		what:      "A label of container $container has no effect",
+		what:      "A label of container $container has no effect (on $node)",
 		remedy:    labelRemedy,
 		openWhile: "a label has no effect"})
 	KindUnregistered = declare("unregistered", row{severity: Warning, topic: "container",
-		what:      "Container $container is not registered as $service",
+		what:      "Container $container is not registered as $service (on $node)",
 		openWhile: "a container asks for a name and does not get it"})
 	KindOverdue = declare("deregistered", row{severity: Warning, topic: "container",
-		what:      "Container $container keeps failing its check",
-		remedy:    "Repair the container. It is registered again when the check passes.",
+		what:      "Container $container keeps failing its check (on $node)",
+		remedy:    "Read `docker logs $container` on $node. Repair the container. It is registered again when the check passes.",
 		openWhile: "a container's check has failed beyond `SERVICE_CHECK_DEREGISTER_AFTER`"})
 	KindNameCollision = declare("name-collision", row{severity: Warning, topic: "collision",
-		what: "The unlabelled container $container has joined the service $service",
+		what: "The unlabelled container $container has joined the service $service (on $node)",
 		remedy: "Give the container a SERVICE_NAME of its own, or SERVICE_IGNORE=true. With registrator.explicit: " +
 			"true a host registers only labelled containers.",
 		openWhile: "an unlabelled container joins a named service, or hides a name in the search domains (checked " +
@@ -331,6 +335,13 @@ var (
 		what:      "Datacenter $datacenter has no failure tolerance",
 		remedy:    "Add a third server. `berth operator autopilot state` shows the servers.",
 		openWhile: "there are only two servers, too many lag, or a vote belongs to no host; a lone server is fine"})
+	KindNoVote = declare("no-vote", row{severity: Warning, advice: true, note: true,
+		what:      "The server $node has no vote",
+		remedy:    "If this lasts, run `berth health` there.",
+		openWhile: "a server other than a read replica has run for 30 s without a vote; a [note](#notes)"})
+	KindStrayVote = declare("stray-vote", row{severity: Warning, advice: true, note: true,
+		what:      "Datacenter $datacenter has a vote without a server",
+		openWhile: "a vote belongs to no host, and some failure tolerance is left; a [note](#notes)"})
 	KindMixedVersions = declare("mixed-versions", row{severity: Warning,
 		what:      "Datacenter $datacenter runs several versions of berth",
 		remedy:    "Finish the upgrade. `berth members` shows each agent's version.",
@@ -365,9 +376,8 @@ const (
 		"Only if you know that all are lost for good, run `berth recover FILE` with a backup on a host there, or else "
 	dockerRemedy = "Repair what the reason names, or look at `systemctl status docker` on that host. " +
 		"Until Docker answers, the containers that still run stay registered as they were."
-	instancesRemedy = "Repair the instances: `berth instances $service` lists them. " +
-		"`berth drain` takes one out of use on purpose."
-	crashRemedy  = "Start or replace the container, or run `berth doctor -dismiss $id`."
-	expiryRemedy = "Put a renewed certificate into that file, and run `berth reload` on that host, or send its agent SIGHUP."
-	labelRemedy  = "Correct the label, and create the container again."
+	instancesRemedy = "Repair the instances: `berth instances $service` lists them."
+	crashRemedy     = "Start or replace the container, or run `berth doctor -dismiss $id`."
+	expiryRemedy    = "Put a renewed certificate into that file, and run `berth reload` on that host, or send its agent SIGHUP."
+	labelRemedy     = "Correct the label, and create the container again. With Compose, run `docker compose up -d` on $node."
 )

@@ -22,6 +22,8 @@ type Problem struct {
 	Container  string `json:",omitempty"`
 	// Nodes are the hosts that Why names, besides Node.
 	Nodes []string `json:",omitempty"`
+	// Services are all those that What counts, for the kinds about a proxy's names.
+	Services []string `json:",omitempty"`
 	// Down are the services that the problem leaves without a healthy instance.
 	Down        []string `json:",omitempty"`
 	What        string
@@ -38,6 +40,15 @@ const (
 	Warning  = "warning"
 )
 
+// WithoutNodes returns the problem for a token that may not read all of its Nodes.
+func (p Problem) WithoutNodes() Problem {
+	p.Nodes, p.Why = nil, "the details need node:read"
+	if p.Kind == KindServiceDown || p.Kind == KindServiceDegraded { // their next step names a host
+		p.Remedy = p.Kind.New(Problem{Service: p.Service}).Remedy
+	}
+	return p
+}
+
 // HasKind reports whether the list has a problem of that kind.
 func HasKind(list []Problem, kind Kind) bool {
 	return slices.ContainsFunc(list, func(p Problem) bool { return p.Kind == kind })
@@ -48,6 +59,9 @@ func (p Problem) IsAbsence() bool { return p.Kind == KindHostSilent || p.Kind ==
 
 // FailsDoctor reports whether the problem decides the exit status of `berth doctor`.
 func (p Problem) FailsDoctor() bool { return !table[p.Kind].advice }
+
+// IsNote reports whether `berth doctor` keeps the problem out of its result, and only remarks on it.
+func (p Problem) IsNote() bool { return table[p.Kind].note }
 
 // IsOutage reports whether the problem is that a service or a host fails, as opposed to a wrong setting.
 func (p Problem) IsOutage() bool {

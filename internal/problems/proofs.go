@@ -12,22 +12,21 @@ import (
 	"berth/internal/proxied"
 )
 
-// FailedProofs returns the nodes that fail the proof of one name, given all its instances, unless the name is left alone.
-// A proof that has lapsed is a problem instead.
-func FailedProofs(all []*berth.HealthEntry) (nodes []string) {
-	unserved := proxied.BestProof(all, func(*berth.HealthEntry) bool { return true }) == proxied.Unserved
-	taken := len(choice.Claiming(all)) > 0
-	for _, x := range all {
-		asked := x.Status() != berth.StatusCritical && proxied.ProofOf(x.Service.Meta) != proxied.Pending
-		matters := taken || !proxied.LeftAlone(x.Service.Meta)
-		if asked && matters && proxied.Proposes(x.Service.Meta) && (unserved || proxied.Outdone(x, all)) {
-			nodes = append(nodes, x.Node.Name)
-		}
+// neverServed reports whether an instance fails a proof that it has never passed, unless its name is left alone. The
+// proof can be wrong, as with a 403.
+func (s *service) neverServed(in placed) bool {
+	proof := proxied.ProofOf(in.Meta)
+	if !proxied.Proposes(in.Meta) || proof == proxied.Pending || !in.serves {
+		return false
 	}
-	return nodes
+	if proxied.LeftAlone(in.Meta) && len(choice.Claiming(s.entries)) == 0 {
+		return false
+	}
+	nowhere := proxied.BestProof(s.entries, func(*berth.HealthEntry) bool { return true }) == proxied.Unserved
+	return nowhere || proxied.Outdone(&berth.HealthEntry{Service: in.ServiceInstance}, s.entries)
 }
 
-// proofProblems lists the proofs that have lapsed or soon will. Each host has one problem of a kind, because one mistake
+// proofProblems lists the proofs that fail or soon will. Each host has one problem of a kind, because one mistake
 // or one certificate often concerns all of its names.
 func (c *catalog) proofProblems() (list []Problem) {
 	type place struct {
@@ -47,8 +46,8 @@ func (c *catalog) proofProblems() (list []Problem) {
 		}
 	}
 	for at, byName := range reasons {
-		first := slices.Min(slices.Collect(maps.Keys(byName)))
-		p := at.kind.New(Problem{Node: at.node, Service: first, Why: byName[first]}, at.node)
+		names := slices.Sorted(maps.Keys(byName))
+		p := at.kind.New(Problem{Node: at.node, Service: names[0], Services: names, Why: byName[names[0]]}, at.node)
 		if len(byName) > 1 { // ACLs may hide the others
 			p.What += fmt.Sprintf(" and %d more", len(byName)-1)
 		}
@@ -61,6 +60,8 @@ func (c *catalog) proofProblems() (list []Problem) {
 func (s *service) proofTrouble(in placed) (_ Kind, why string) {
 	passes := func(other placed) bool { return other.serves && proxied.ProofOf(other.Meta) == proxied.Served }
 	switch lapsed := in.serves && proxied.ProofOf(in.Meta) == proxied.Lapsed; {
+	case s.neverServed(in):
+		return KindRouteUnproven, excerpt(in.Meta[proxied.MetaUnproven])
 	case !lapsed && in.Meta[proxied.MetaExpires] == "":
 		return "", ""
 	case !lapsed:

@@ -35,6 +35,7 @@ func (c *catalog) serviceProblems() (list []Problem) {
 			share = fmt.Sprintf("%d of %d instances", len(failures), all)
 		}
 		p.Why = fmt.Sprintf("checks %s for %s, on %s. %s", state, share, Names(p.Nodes), failures[0].output())
+		p.Remedy = c.nextStep(failures)
 		if state == "warn" && len(s.failed) > 0 && c.strict > 0 {
 			p.Why = fmt.Sprintf("dns_config.only_passing is set on %d of %d hosts, and %s", c.strict, c.strict+c.lax, p.Why)
 		}
@@ -89,7 +90,7 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 		return p
 	}
 	if !crash.AutoRemove {
-		p.Remedy = "Read " + p.logsCommand() + " on " + node + ". " + p.Remedy
+		p.Remedy = "Read " + logsCommand(p.Container) + " on " + node + ". " + p.Remedy
 	}
 	if crash.OOM {
 		p.Remedy = "Give it more memory, or find what uses so much. " + p.Remedy
@@ -97,11 +98,11 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 	return p
 }
 
-func (p Problem) logsCommand() string { return "`docker logs " + plain.Operand(p.Container) + "`" }
+func logsCommand(container string) string { return "`docker logs " + plain.Operand(container) + "`" }
 
 // LogsCommand returns the command with which the Remedy reads the container's log, or "".
 func (p Problem) LogsCommand() string {
-	if command := p.logsCommand(); strings.Contains(p.Remedy, command) {
+	if command := logsCommand(p.Container); strings.Contains(p.Remedy, command) {
 		return command
 	}
 	return ""
@@ -182,7 +183,7 @@ func (c *catalog) collisions() (list []Problem) {
 				p.Why = "its default name is that of a service on " + Names(p.Nodes) +
 					", so it gets a share of that service's clients"
 			default:
-				p.What = fmt.Sprintf("The unlabelled container %s hides %s", u.Container, u.Hides)
+				p.What = fmt.Sprintf("The unlabelled container %s hides %s (on %s)", u.Container, u.Hides, node)
 				p.Why = "the short name " + u.Service + " now leads to the container, on every host"
 			}
 			seen[p.ID] = true

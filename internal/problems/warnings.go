@@ -24,9 +24,16 @@ type subject struct {
 	id            string
 	kind          Kind
 	node, service string
+	what          string
 }
 
-func (p Problem) subject() subject { return subject{p.ID, p.Kind, p.Node, p.Service} }
+func (p Problem) subject() subject {
+	s := subject{id: p.ID, kind: p.Kind, node: p.Node, service: p.Service}
+	if p.Kind == KindRouteUnproven { // What counts the names, and one that is accepted must not hide the next
+		s.what = excerpt(p.What)
+	}
+	return s
+}
 
 // matcher returns a function that reports whether a problem is dismissed. One that has become critical is not.
 func (d DismissedWarnings) matcher() func(Problem) bool {

@@ -87,3 +87,12 @@ func TestMonitor_ADismissalTakesEffectAtOnceAndOutlastsTheLeader(t *testing.T) {
 		testutil.Equal(t, listed(next), true)
 	})
 }
+
+func TestDismissedWarnings_AnUnprovenNameHidesNoFurtherOne(t *testing.T) {
+	one := KindRouteUnproven.New(Problem{Node: "n1", Service: "a.lan"}, "n1")
+	two := one
+	two.What += " and 1 more"
+	dismissed := ReadDismissedWarnings("dc1", []*berth.PreparedQuery{one.DismissalQuery()})
+	testutil.Equal(t, len(dismissed.Filter([]Problem{one})), 0)
+	testutil.Equal(t, len(dismissed.Filter([]Problem{two})), 1)
+}

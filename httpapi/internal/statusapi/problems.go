@@ -90,6 +90,7 @@ func (h *Handlers) readableProblems(c *web.Call, all []problems.Problem) []probl
 	out := []problems.Problem{}
 	for _, p := range all {
 		p.Down = slices.DeleteFunc(slices.Clone(p.Down), hiddenService)
+		p.Services = slices.DeleteFunc(slices.Clone(p.Services), hiddenService)
 		switch {
 		case readsProblem(c, p):
 		case len(p.Down) > 0 && p.Kind == problems.KindServiceDown:
@@ -103,7 +104,7 @@ func (h *Handlers) readableProblems(c *web.Call, all []problems.Problem) []probl
 			continue
 		}
 		if slices.ContainsFunc(p.Nodes, hiddenNode) {
-			p.Nodes, p.Why = nil, "the details need node:read"
+			p = p.WithoutNodes()
 		}
 		out = append(out, p)
 	}

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/hostinit"
 	"berth/cmd/berth/internal/thishost"
@@ -22,7 +21,7 @@ import (
 var doctorSpecs = []cli.Spec{{
 	Name: "doctor", Synopsis: "List the cluster's problems and their remedies",
 	Help: "The exit status is 0 without problems, 2 with problems, and 1 if the agent cannot be\n" +
-		"reached. The warnings route-lost and route-certificate leave it at 0.\n" +
+		"reached. Notes, and warnings such as route-lost, leave it at 0.\n" +
 		"On the agent's host it includes the faults that `berth host doctor` finds.\n" +
 		"On a terminal, or with -verbose, it prints the command that dismisses each warning.",
 	New: func() cli.Action { return new(doctorCommand) },
@@ -85,6 +84,8 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	if c.dismiss != "" {
 		return dismiss(e, c.dismiss, all)
 	}
+	defer printNotes(e, where(all.problems, problems.Problem.IsNote))
+	all.problems = slices.DeleteFunc(all.problems, problems.Problem.IsNote)
 	all.problems = withHostProblems(e, all.problems, e.Flags.Lookup("datacenter").Value.String(), false)
 	problems.Sort(all.problems)
 	e.Result(all.problems)
@@ -92,10 +93,6 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 		all.problems = sumUpAbsentHosts(all.problems)
 	}
 	printProblems(e, all.problems, time.Now())
-	defer noteFailedProofs(e)
-	if !problems.HasKind(all.problems, problems.KindNoLeader) && !slices.ContainsFunc(all.problems, problems.Problem.IsConflict) {
-		defer noteMissingVotes(e) // those two problems name such servers themselves
-	}
 	if all.partial {
 		e.Errorf(incompleteList)
 	}
@@ -112,47 +109,19 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	return 0
 }
 
-// noteFailedProofs names the hosts that fail the proof of a name, unless that is left alone. A proof can be wrong, so
-// this is no problem, and neither is a failure to read the catalog.
-func noteFailedProofs(e *cli.Env) {
-	ctx, cancel := context.WithTimeout(e.Ctx, statusTimeout)
-	defer cancel()
-	agent := e.Agent.Stale()
-	agent.Refused = nil
-	names, _ := agent.Catalog().Services(ctx, client.WithFailedProofs)
-	var places []string
-	for name := range names {
-		all, _ := agent.Health().Service(ctx, name, client.CatalogQuery{})
-		for _, node := range problems.FailedProofs(all) {
-			places = append(places, name+" on "+node)
+// printNotes prints what is worth knowing, and no fault of a cluster that works.
+func printNotes(e *cli.Env, notes []problems.Problem) {
+	var unproven []string
+	for _, p := range notes {
+		if p.Kind != problems.KindRouteUnproven {
+			e.Errorf("Note: %s", plain.Line(p.Why+". "+p.Remedy))
+		}
+		for _, name := range p.Services {
+			unproven = append(unproven, name+" on "+p.Node)
 		}
 	}
-	if slices.Sort(places); len(places) > 0 {
-		e.Errorf("Note: the proxy has not served %s. `berth explain NAME` says why.", plain.Line(problems.Names(slices.Compact(places))))
-	}
-}
-
-// noteMissingVotes names the running servers whose promotion is overdue, and the votes that belong to no host. The cluster
-// works all the same, so this is no problem.
-func noteMissingVotes(e *cli.Env) {
-	ctx, cancel := context.WithTimeout(e.Ctx, statusTimeout)
-	defer cancel()
-	e.Agent.Refused = nil
-	state, _ := e.Agent.Operator().AutopilotState(ctx)
-	members, _ := e.Agent.Agent().Members(ctx, client.MemberQuery{}) // raft and the catalog lack a server that the leader cannot reach
-	ownDatacenter := state.Leader != "" && slices.ContainsFunc(members, func(m berth.Member) bool { return m.Tags["id"] == state.Leader })
-	for _, m := range members {
-		mayVote := m.Tags["role"] == "consul" && problems.WantsVote(m)
-		joining := time.Since(state.Servers[m.Tags["id"]].StableSince) < problems.PromotedWithin
-		if ownDatacenter && mayVote && !joining && !slices.Contains(state.Voters, m.Tags["id"]) {
-			e.Errorf("Note: the server %s runs, but has no vote. If this lasts, run `berth health` there.", plain.Line(m.Name))
-		}
-	}
-	for _, id := range state.Voters {
-		if state.Servers[id].Name == "" && state.FailureTolerance > 0 { // else it is a problem
-			why, remedy := problems.StrayVote(id)
-			e.Errorf("Note: %s. %s", why, remedy)
-		}
+	if slices.Sort(unproven); len(unproven) > 0 {
+		e.Errorf("Note: the proxy has not served %s. `berth explain NAME` says why.", plain.Line(problems.Names(unproven)))
 	}
 }
 

@@ -356,7 +356,7 @@ func (o *overview) readProblems(e *cli.Env, host cli.Env) {
 	var cancel context.CancelFunc
 	host.Ctx, cancel = context.WithTimeout(host.Ctx, hostChecksTimeout)
 	defer cancel()
-	d.problems = withHostProblems(&host, d.problems, "", true)
+	d.problems = withHostProblems(&host, slices.DeleteFunc(d.problems, problems.Problem.IsNote), "", true)
 	if host.Ctx.Err() != nil {
 		o.fail("Problems", errors.New("the checks did not finish; run `berth doctor`"))
 		if len(d.problems) == 0 {

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"encoding/json"
+	"testing"
+
+	"berth"
+	"berth/internal/problems"
+	"berth/internal/proxied"
+	"berth/internal/testkit/testutil"
+)
+
+// Scripts of 0.6.0 read these lines, and take any other output on stdout for a fault.
+func TestDoctor_KeepsNotesOutOfItsResult(t *testing.T) {
+	unproven := func(node string, names ...string) *berth.NodeServices {
+		n := &berth.NodeServices{Node: &berth.Node{Name: node}}
+		for _, name := range names {
+			n.Services = append(n.Services, &berth.ServiceInstance{ID: name, Name: name, Meta: map[string]string{
+				proxied.MetaScheme: "https", proxied.MetaProof: string(proxied.Unserved), proxied.MetaUnproven: "it sends 404",
+			}})
+		}
+		return n
+	}
+	list := problems.Evaluate(&problems.Facts{
+		Autopilot: new(berth.AutopilotHealth), Nodes: []*berth.NodeServices{unproven("a", "x.lan", "z.lan"), unproven("b", "y.lan")},
+	}).Problems
+	list = append(list, problems.KindNoVote.New(problems.Problem{Node: "s4", Why: "the server s4 runs, but has no vote"}, "s4"))
+	body, err := json.Marshal(list)
+	testutil.NoError(t, err)
+	agent := newFakeAgent(t, map[string]string{"GET /v1/health/problems": string(body), "GET /v1/catalog/datacenters": `["dc1"]`})
+	const notes = "Note: the server s4 runs, but has no vote. If this lasts, run `berth health` there.\n" +
+		"Note: the proxy has not served x.lan on a, y.lan on b, z.lan on a. `berth explain NAME` says why.\n"
+	testutil.Equal(t, agent.ask(t, "doctor"), result{stdout: "No problems.\n", stderr: notes})
+	testutil.Equal(t, agent.ask(t, "doctor", "-format=json"), result{stdout: "[]\n", stderr: notes})
+}
