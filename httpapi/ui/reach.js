@@ -31,6 +31,7 @@ import { copyableURL } from './url.js';
  * @property {Client[]} [Clients]
  * @property {Link[]} [URLs]
  * @property {string} [ByAddress]
+ * @property {string} [Shared] says that the instances are of different Compose projects
  * @property {string[]} [Notes]
  * @property {Snippet[]} [Snippets]
  */
@@ -151,7 +152,8 @@ export function howToCall(service, dc, tab) {
       || Snippets.find(({ Text }) => Text)?.Program || 'Details';
     const snippet = Snippets.find(({ Program }) => Program === chosen);
     return [
-      h('div', { class: 'reach' }, ways(Clients, report.URLs || []), forAPhone(report.ByAddress)),
+      h('div', { class: 'reach' },
+        ways(Clients, report.URLs || []), forAPhone(report.ByAddress), paragraph(report.Shared)),
       h('div', { class: 'tabs', role: 'tablist' }, tabs.map((name) => h('button', {
         role: 'tab',
         'aria-selected': String(name === chosen),

@@ -107,6 +107,23 @@ func (s *service) projectNote() []string {
 		enumerate(first(others, 3)), short, s.Name)}
 }
 
+// SharedName says that the instances of one service are of different Compose projects, or returns "". That can be meant.
+func SharedName(entries []*berth.HealthEntry) string {
+	var projects []string
+	for _, e := range entries {
+		for name := range e.Service.DNSNames() {
+			if inProject, ok := strings.CutSuffix(name, ".project"); ok {
+				projects = append(projects, inProject[strings.LastIndex(inProject, ".")+1:])
+			}
+		}
+	}
+	if projects = slices.Compact(slices.Sorted(slices.Values(projects))); len(projects) < 2 {
+		return ""
+	}
+	return fmt.Sprintf("The instances of %s are of different Compose projects, %s, so a client may reach any of them.",
+		entries[0].Service.Name, enumerate(first(projects, 3)))
+}
+
 // names lists a few instances for a sentence. Those of other hosts are given with their host.
 func (s *service) names(list []*berth.HealthEntry) string {
 	names, more := first(distinct(list, func(e *berth.HealthEntry) string {

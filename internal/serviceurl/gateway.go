@@ -61,6 +61,16 @@ func (s *service) gatewayAdvice() string {
 	return links[0].URL
 }
 
+// gatewayNote explains the 503 of a gateway for a web service that has a URL of its own, and so gets no gatewayAdvice.
+func (s *service) gatewayNote(host Client) []string {
+	short := s.gatewayName()
+	isApplication := s.scheme == "http" && short != "" && short != GatewayService
+	if !isApplication || host.URL == "" || slices.ContainsFunc(s.all, optedIn) || len(s.atGateways()) == 0 {
+		return nil
+	}
+	return []string{"The gateway does not serve it, because it lacks the tag " + GatewayTag + " (SERVICE_TAGS)."}
+}
+
 // gatewayLinks returns the URLs at which a gateway serves the service now.
 func (s *service) gatewayLinks() []Link {
 	served := func(e *berth.HealthEntry) bool { return optedIn(e) && e.Service.Port != 0 }

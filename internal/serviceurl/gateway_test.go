@@ -52,3 +52,25 @@ func TestGateway_IsInTheCurlSnippet(t *testing.T) {
 	}))
 	testutil.Equal(t, Explain(in).Snippets[0].Text, "curl http://web.apps.internal")
 }
+
+func TestGateway_TheMissingTagIsNoted(t *testing.T) {
+	gateway := with(at(2, "caddy", 80), func(s *berth.ServiceInstance) {
+		s.Name, s.Meta[berth.MetaNames] = GatewayService, "*.apps.internal."
+	})
+	for name, c := range map[string]struct {
+		tags     []string
+		gateways []*entry
+		notes    int
+	}{
+		"no tag":     {nil, []*entry{gateway}, 1},
+		"opted in":   {[]string{"gateway"}, []*entry{gateway}, 0},
+		"no gateway": {nil, nil, 0},
+		"HTTPS":      {[]string{"https"}, []*entry{gateway}, 0},
+	} {
+		in := input(with(published(1, 2, 8080), func(s *berth.ServiceInstance) { s.Tags = c.tags }))
+		in.Proxies = proxiesIn(c.gateways...)
+		if notes := Explain(in).Notes; len(notes) != c.notes {
+			t.Errorf("%s: got %q", name, notes)
+		}
+	}
+}

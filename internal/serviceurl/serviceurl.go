@@ -65,6 +65,7 @@ type Report struct {
 	Clients   []Client   // the last one includes this host's own programs; none if there is no instance
 	URLs      []Link     `json:",omitempty"` // the best first
 	ByAddress string     `json:",omitempty"` // see the function of that name
+	Shared    string     `json:",omitempty"` // see SharedName
 	Notes     []string   `json:",omitempty"`
 	Snippets  []Snippet  `json:",omitempty"`
 }
@@ -125,6 +126,7 @@ func Explain(in Input) Report {
 	host := s.viewFrom("")
 	r.Notes = append(r.Notes, s.sortingNote(host)...)
 	r.Clients, r.URLs, r.ByAddress = s.clients(host), URLs(in), s.byAddress()
+	r.Notes, r.Shared = append(r.Notes, s.gatewayNote(r.Clients[len(r.Clients)-1])...), SharedName(s.all)
 	if in.Agent != nil {
 		r.Snippets = s.snippets(host, r.Clients[len(r.Clients)-1], r.URLs)
 	}

@@ -93,6 +93,7 @@ func onlyOptedIn(l *lab.Lab, gateway, other *lab.Host) {
 	defer other.Sh("docker rm -f secret untagged my-app")
 	gateway.Await("berth wait secret.service.consul; berth wait -count 5 shop.service.consul; curl -f http://my-app.apps.internal")
 	gateway.Sh("berth explain secret | grep '^Gateway: .*add the tag gateway.* http://secret.apps.internal'")
+	gateway.Sh("$(curl -s http://secret.apps.internal | sed 's/.*See: //') | grep '^Missing: *The tag gateway'")
 	testutil.Equal(l.T, gateway.Sh("curl -sS 'http://shop.apps.internal/?[1-30]' | sort -u"), "shop")
 
 	const unknown, noInstance = "This gateway serves only", "No instance of"
