@@ -4,19 +4,54 @@ import (
 	"slices"
 	"strings"
 
-	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/problems"
 	"berth/internal/serviceurl"
+	"berth/internal/text/plain"
 )
 
-// printBrief prints how to call a service, then its instances, then what there is to act on. A service whose
-// healthy instances cannot be called gets all details, unless the cause is only this host's resolver.
-func printBrief(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
-	host := r.Clients[len(r.Clients)-1]
+// maxBrief is how many services of one name a terminal shows. Of more, as with a range of ports, it shows one.
+const maxBrief = 3
+
+// beginBriefly prints the outages that concern the name, as `berth doctor` and the notifications have them. It returns how
+// many services are to follow.
+func (m *nameMatch) beginBriefly(section func()) (services int) {
+	m.outages = m.causes(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDegraded,
+		problems.KindHostSilent, problems.KindHostMissing, problems.KindHostCheck)
+	for _, p := range m.outages {
+		section()
+		field(m.e, "Problem", p.What)
+		field(m.e, "Why", p.Why)
+		field(m.e, "Remedy", p.Remedy)
+	}
+	m.trace.print(m.e, section)
+	if len(m.explained) > maxBrief {
+		return 1
+	}
+	return len(m.explained)
+}
+
+// endBriefly prints what the outages and the first services have left unsaid.
+func (m *nameMatch) endBriefly(section func(), services int) {
+	crashed := func(r located) bool {
+		return slices.ContainsFunc(m.outages, func(p problems.Problem) bool { return r.Reason != "" && m.isOf(p, r) })
+	}
+	printContainersBriefly(m.e, section, slices.DeleteFunc(slices.Clone(m.containers), crashed), services > 0)
+	if others := m.explained[services:]; len(others) > 0 {
+		section()
+		field(m.e, "Note", "The name means more services, such as "+strings.Join(others[:maxBrief], ", ")+". Name one for its URL.")
+	}
+}
+
+// printBrief prints how to call a service, then its instances, then what there is to act on.
+func (m *nameMatch) printBrief(r *serviceurl.Report, probes [][]probe, v verdict) {
+	e, host := m.e, r.Clients[len(r.Clients)-1]
+	refuted := v.failed && v.URL == "" // that verdict follows the connections which have failed
 	switch {
-	case v.failed, v.URL == "" && host.URL == "" && !host.RandomPorts() && r.Healthy > 0:
-		printFull(e, r, probes, v)
-		return
+	case refuted:
+		field(e, "A records", strings.Join(host.A, ", "))
+	case r.Healthy == 0 && v.URL == "" && len(m.outages) > 0:
+		field(e, "Service", r.Name)
 	case len(v.urls) > 1:
 		field(e, "URL", v.urls[0])
 		fields(e, "Also at", v.urls[1:])
@@ -28,9 +63,33 @@ func printBrief(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
 		e.Paragraph("", howToCall(r, host))
 	default:
 		field(e, "No URL", v.NoURL)
+		field(e, "Gateway", host.Gateway)
 		field(e, "Works now", v.direct)
 	}
-	printInstances(e, r, probes)
+	printInstances(e, r, probes, m.outages)
+	if refuted {
+		e.Printf("")
+		field(e, "No URL", v.NoURL)
+		field(e, "Works now", v.direct)
+		field(e, "Remedy", whereToLook(r, probes))
+	}
+	printRemarks(e, r, v)
+}
+
+// whereToLook is the next step if a container of a healthy instance has refused a connection.
+func whereToLook(r *serviceurl.Report, probes [][]probe) string {
+	for i, in := range r.Instances {
+		refused := func(p probe) bool { return p.failed && p.cause == in.Routes[0].Refused }
+		if in.ContainerName != "" && in.Unhealthy == "" && !r.Proxied && slices.ContainsFunc(probes[i], refused) {
+			return "Read `docker logs " + plain.Operand(in.ContainerName) + "` on " + in.Node + ", to see where the program listens."
+		}
+	}
+	return ""
+}
+
+// printRemarks prints the warnings and notes that a user may act on.
+func printRemarks(e *cli.Env, r *serviceurl.Report, v verdict) {
+	host := r.Clients[len(r.Clients)-1]
 	warnings := slices.Clone(v.linkFaults)
 	if v.warning != "" {
 		warnings = append(warnings, v.warning)
@@ -47,6 +106,9 @@ func printBrief(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
 		}
 		if c.URL == "" && host.URL != "" && !v.viaProxy {
 			notes = append(notes, "The URL does not work from "+c.Who+"; -verbose says why.")
+		}
+		if c.URL != "" && host.URL == "" && v.URL == "" && !host.RandomPorts() {
+			notes = append(notes, "From "+c.Who+", call "+c.URL)
 		}
 	}
 	if len(warnings) > 0 || len(notes) > 0 {
@@ -67,38 +129,4 @@ func howToCall(r *serviceurl.Report, host serviceurl.Client) string {
 		return cause + "use the gateway: add the tag" + tagging
 	}
 	return cause + "publish a fixed port, or use the gateway (docs/proxies.md) or the SRV records of " + r.Name + "."
-}
-
-// isRegistered reports whether the container has an instance, whose row then says all about its health.
-func (r located) isRegistered() bool {
-	return r.Reason == "" && r.Detail == "" &&
-		slices.ContainsFunc(r.Ports, func(p berth.PortReport) bool { return p.Reason == "" })
-}
-
-// remarkOnContainers follows the services, whose tables already have the registered containers. It adds what those lack,
-// and the details of containers that need a repair.
-func remarkOnContainers(e *cli.Env, containers []located) {
-	var remarks notes
-	for _, r := range containers {
-		switch {
-		case r.OnPurpose:
-			remarks.add(why(r.Title, r.Reason), r.place())
-		case !r.isRegistered():
-			e.Printf("")
-			explainOne(e, r)
-		default:
-			for _, text := range slices.Concat(r.Hints, r.Dropped, r.variables()) {
-				remarks.add(text, r.place())
-			}
-			for _, p := range r.Ports {
-				if p.Reason != "" && !p.OnPurpose {
-					remarks.add(strings.TrimSpace(p.Port+" is not registered. "+why(p.Title, p.Reason)+". "+p.Remedy), r.place())
-				}
-			}
-		}
-	}
-	if len(remarks) > 0 {
-		e.Printf("")
-	}
-	remarks.print(e)
 }

@@ -18,7 +18,7 @@ var explainSpecs = []cli.Spec{{
 	Name: "explain", Args: "[SERVICE|CONTAINER|URL]", Synopsis: "Show what is registered and why, and how to call it",
 	Help: "Without an argument, shows the containers of all hosts in the datacenter: first those that are not\n" +
 		"registered, with what to do. For a service, or a container's name, ID or Compose service, shows a\n" +
-		"URL that works or why none can, and the instances. -verbose adds the container's details, and what\n" +
+		"URL that works, or the cause and the remedy. -verbose adds the container's details, and what\n" +
 		"DNS gives to this host and its containers. It tries a TCP connection to each instance, and\n" +
 		"sends no data. NAME.service.consul means the service alone. It also takes the DNS names of\n" +
 		"containers and Compose projects. It traces any other host name, or that of a URL, to its instances,\n" +
@@ -81,6 +81,9 @@ func (c *explainCommand) Run(e *cli.Env, args []string) int {
 		return e.Nothing("No containers.")
 	case container == "":
 		explainAll(e, found)
+		return 0
+	case e.Brief():
+		printContainersBriefly(e, sections(e), found, false)
 		return 0
 	}
 	section := sections(e)

@@ -44,7 +44,11 @@ func (m *nameMatch) newHostTrace(host, matches, service string, entries []*berth
 // few is how many names a line lists.
 const few = 5
 
-func (t *hostTrace) print(e *cli.Env) {
+func (t *hostTrace) print(e *cli.Env, section func()) {
+	if t == nil {
+		return
+	}
+	section()
 	field(e, "Name", t.Name)
 	if t.Matches != t.Name {
 		field(e, "Matches", t.Matches)

@@ -32,6 +32,7 @@ type nameMatch struct {
 	complete   bool                        // the name is explained without the containers of further hosts
 	hidden     bool                        // ACLs may hide a service of this name
 	resolved   map[string]berth.Resolution // see askDNS
+	outages    []problems.Problem          // those with which the brief form has begun
 	err        error                       // the first that may have left something out
 }
 
@@ -104,24 +105,19 @@ func (m *nameMatch) print(arg string, containersErr error) {
 			e.Errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
 		}
 	}
-	section, crashes := sections(e), m.causes(problems.KindCrash)
+	section, shown := sections(e), maxExplained
+	var crashes []problems.Problem
 	if e.Brief() {
-		printCrashes(e, section, crashes)
-	}
-	if m.trace != nil {
-		section()
-		m.trace.print(e)
-	}
-	if e.Brief() && len(m.explained) > 0 {
-		defer remarkOnContainers(e, m.containers)
+		shown = m.beginBriefly(section)
+		defer m.endBriefly(section, shown)
 	} else {
+		m.trace.print(e, section)
 		for _, r := range m.containers {
 			section()
 			explainOne(e, r)
 		}
-	}
-	if !e.Brief() { // scripts read the first and the last lines
-		printCrashes(e, section, crashes)
+		crashes = m.causes(problems.KindCrash)
+		printCrashes(e, section, crashes) // scripts read the first and the last lines
 	}
 	if len(m.explained) == 0 && m.hidden {
 		e.Errorf("Warning: %s", textHidden)
@@ -131,14 +127,14 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		field(e, "Note", arg+" may lead to only some of these instances: "+seeResolve(arg)+".")
 	}
 	var services []explainedService
-	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
+	for _, service := range m.explained[:min(len(m.explained), shown)] {
 		section()
 		services = append(services, m.explainService(service))
 	}
 	result := newExplanation(m.containers, services)
 	result.Host, result.Crashes, result.DNS = m.trace, crashes, m.noteDecision(arg, services)
 	e.Result(result)
-	if more := len(m.explained) - maxExplained; more > 0 {
+	if more := len(m.explained) - maxExplained; more > 0 && shown == maxExplained {
 		e.Errorf("Warning: %d more services are not shown; name one of them", more)
 	}
 }
@@ -266,7 +262,12 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 		}
 	}
 	m.explainDecision(arg)
-	if causes := m.whyAbsent(); len(causes) > 0 {
+	switch causes := m.whyAbsent(); {
+	case len(causes) > 0 && m.e.Brief():
+		m.e.Nothing(fmt.Sprintf("%q is not registered.", m.name))
+		m.beginBriefly(func() { m.e.Printf("") })
+		return 1
+	case len(causes) > 0:
 		m.e.Nothing(fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n")))
 		return 1
 	}
@@ -279,6 +280,9 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	}
 	if meant := m.closestName(); meant != "" {
 		text += fmt.Sprintf("; did you mean %q?", meant)
+	}
+	for _, p := range m.causes(problems.KindMisspeltLabel, problems.KindUnregistered) { // ACLs may hide the containers
+		text += "\n" + inOneLine(p)
 	}
 	if refused := new(client.StatusError); errors.As(containersErr, &refused) && errors.Is(refused, client.ErrNoRegistrator) {
 		text += "\n" + refused.Text

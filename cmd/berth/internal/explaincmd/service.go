@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
+	"berth/internal/problems"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
 )
@@ -63,11 +64,14 @@ func (m *nameMatch) explainService(service string) explainedService {
 			shown.Clients[i].Who = strings.Replace(c.Who, "this host", "the agent's host", 1)
 		}
 	}
+	if r.Shared != "" {
+		shown.Notes = append(slices.Clip(r.Notes), r.Shared)
+	}
 	if e.Width() > 0 {
-		shown.Notes = slices.Concat(r.Notes, v.dropDoubtful(r.URLs))
+		shown.Notes = slices.Concat(shown.Notes, v.dropDoubtful(r.URLs))
 	}
 	if e.Brief() {
-		printBrief(e, &shown, probes, v)
+		m.printBrief(&shown, probes, v)
 	} else {
 		printFull(e, &shown, probes, v)
 	}
@@ -86,7 +90,7 @@ func printFull(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
 	}
 	field(e, "Instances", count)
 	fields(e, "Note", r.Notes)
-	printInstances(e, r, probes)
+	printInstances(e, r, probes, nil)
 	noURL := "No URL"
 	if v.viaProxy {
 		noURL = labelNotDirect
@@ -129,8 +133,9 @@ func (m *nameMatch) listInstances(service, why string) explainedService {
 	return explainedService{Service: service, NoAdvice: why, Registered: m.services[service]}
 }
 
-// printInstances prints a row for each address, and below them the causes of what does not work.
-func printInstances(e *cli.Env, r *serviceurl.Report, probes [][]probe) {
+// printInstances prints a row for each address, and below them the causes of what does not work, unless an outage
+// that is already on the screen has them.
+func printInstances(e *cli.Env, r *serviceurl.Report, probes [][]probe, outages []problems.Problem) {
 	rows := [][]string{{"Instance", "Host", "Health", "Address", "Connection"}}
 	var causes notes
 	for i, in := range r.Instances {
@@ -138,13 +143,14 @@ func printInstances(e *cli.Env, r *serviceurl.Report, probes [][]probe) {
 			in.Name = cmp.Or(in.ContainerName, in.Name)
 		}
 		who := in.Name + " on " + in.Node
-		if in.Unhealthy != "" {
+		said := slices.ContainsFunc(outages, func(p problems.Problem) bool { return accountsFor(p, in) })
+		if in.Unhealthy != "" && !said {
 			causes.add("not in DNS: "+in.Unhealthy, who)
 		}
 		for j, route := range in.Routes {
 			p := probes[i][j]
 			rows = append(rows, []string{in.Name, in.Node, in.Status, route.Address, p.result})
-			if p.cause != "" && (in.Unhealthy == "" || !p.failed) { // else the check is the better explanation
+			if p.cause != "" && !said && (in.Unhealthy == "" || !p.failed) { // else the check is the better explanation
 				causes.add(p.result+": "+p.cause, who)
 			}
 		}

@@ -51,7 +51,7 @@ func (n notes) print(e *cli.Env) {
 
 // reasonNotes are the containers that are not registered for one reason, with one remedy.
 type reasonNotes struct {
-	reason string
+	reason, heading string
 	berth.Advice
 	notes
 }
@@ -66,13 +66,12 @@ func explainAll(e *cli.Env, found []located) {
 			hints.add(h, r.place())
 		}
 		if r.Reason != "" {
-			key := r.Reason + r.Remedy
-			if reasons[key] == nil {
-				reasons[key] = &reasonNotes{reason: r.Reason, Advice: r.Advice}
+			key, heading, detail := r.Reason+r.Remedy, why(r.Title, r.Reason), r.Detail
+			if e.Brief() {
+				heading, detail = cmp.Or(r.Title, r.Reason), r.namingLine()
 			}
-			detail := r.Detail
-			if r.Naming != nil && e.Width() > 0 {
-				detail = r.namingLine()
+			if reasons[key] == nil {
+				reasons[key] = &reasonNotes{reason: r.Reason, heading: heading, Advice: r.Advice}
 			}
 			reasons[key].add(detail, r.place())
 			continue
@@ -89,7 +88,7 @@ func explainAll(e *cli.Env, found []located) {
 	section := sections(e)
 	for _, x := range slices.SortedFunc(maps.Values(reasons), compareReasons) {
 		section()
-		e.Paragraph("", why(x.Title, x.reason))
+		e.Paragraph("", x.heading)
 		if !x.OnPurpose { // else there is nothing to repair
 			remedy(e, "  ", x.Advice)
 		}
@@ -144,11 +143,7 @@ func explainOne(e *cli.Env, r located) {
 	field(e, "Image", r.Image)
 	field(e, "State", containerState(r.ContainerReport))
 	field(e, "Network", r.Network)
-	if r.Reason == reasonUnnamed && e.Width() > 0 {
-		r.Ports = explainUnnamed(e, r)
-	} else {
-		unregistered(e, r.Reason, r.Detail, r.Advice)
-	}
+	unregistered(e, r.Reason, r.Detail, r.Advice)
 	for _, p := range r.Ports {
 		e.Printf("")
 		field(e, "Port", p.Port)
@@ -168,10 +163,7 @@ func explainOne(e *cli.Env, r located) {
 			field(e, "Taken", k+" from "+p.From[k])
 		}
 		advice := p.Advice
-		if p.Reason == reasonUnnamed && e.Width() > 0 {
-			number, _, _ := strings.Cut(p.Port, "/")
-			advice, p.Detail = berth.Advice{Title: "It has no label SERVICE_" + number + "_NAME"}, ""
-		} else if p.Reason == r.Reason {
+		if p.Reason == r.Reason {
 			advice = berth.Advice{Title: p.Title} // the container has the rest
 		}
 		unregistered(e, p.Reason, p.Detail, advice)

@@ -1,27 +1,13 @@
 package explaincmd
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
 )
-
-const reasonUnnamed = "explicit-no-name"
-
-// explainUnnamed says once for all ports that a container has no name. It returns the ports that have another reason.
-func explainUnnamed(e *cli.Env, r located) []berth.PortReport {
-	if r.Naming == nil {
-		unregistered(e, r.Reason, r.furtherDetail(), r.Advice)
-	} else {
-		unregistered(e, r.Reason, r.furtherDetail(), berth.Advice{Title: r.Title})
-		r.Naming = r.namingAmongAll(e)
-		fields(e, "Add the label", r.Naming.Labels)
-		field(e, "Note", r.Naming.Note)
-	}
-	return slices.DeleteFunc(slices.Clone(r.Ports), func(p berth.PortReport) bool { return p.Reason == r.Reason })
-}
 
 // namingAmongAll returns the naming in the list of all hosts' containers, where other hosts' projects count too.
 func (r located) namingAmongAll(e *cli.Env) *berth.Naming {
@@ -41,15 +27,19 @@ func (r located) namingAmongAll(e *cli.Env) *berth.Naming {
 	return r.Naming
 }
 
+// sayingTheTitle matches the parts of a detail that only repeat the title of its reason.
+var sayingTheTitle = regexp.MustCompile(`(no SERVICE_NAME for this port|loopback only, which other hosts cannot reach|address mode is published)$`)
+
 // furtherDetail is the detail without what the title says.
 func (r located) furtherDetail() string {
-	parts := strings.Split(r.Detail, "; ")
-	repeats := func(part string) bool { return strings.HasSuffix(part, "no SERVICE_NAME for this port") }
-	return strings.Join(slices.DeleteFunc(parts, repeats), "; ")
+	return strings.Join(slices.DeleteFunc(strings.Split(r.Detail, "; "), sayingTheTitle.MatchString), "; ")
 }
 
 // namingLine is the container's entry in the list of all.
 func (r located) namingLine() string {
+	if r.Naming == nil {
+		return r.furtherDetail()
+	}
 	line := strings.Join(r.Naming.Labels, " ")
 	if remark := strings.TrimSpace(r.Naming.Note + " " + r.furtherDetail()); remark != "" {
 		line += " (" + remark + ")"

@@ -23,14 +23,18 @@ var waitSpecs = []cli.Spec{{
 	Help: "A container is given by its name, its ID or its Compose service. If this host has such a\n" +
 		"container, its current run must be healthy, also when a service has the same name. Otherwise\n" +
 		"any host's instance will do, as it always does for NAME.service.consul. After a redeploy, name\n" +
-		"the new containers: berth wait $(docker compose ps -aq web). After the timeout the command says\n" +
-		"what is missing, and the exit status is 1. Where ACLs refuse the request, it queries DNS instead.",
+		"the new containers: berth wait $(docker compose ps -aq web). Meanwhile the command prints the\n" +
+		"problems that concern it. The exit status is 1 after the timeout, and at once for the ID of a\n" +
+		"container whose labels keep it out. Where ACLs refuse the request, it queries DNS instead.",
 	New: func() cli.Action { return new(waitCommand) },
 }}
 
 // waitPoll is the pause between two looks. What is waited for is in Docker, the agent and DNS, and
 // no blocking query covers all three.
 const waitPoll = 100 * time.Millisecond
+
+// causesPoll is the pause between two requests for the list of problems.
+const causesPoll = time.Second
 
 type waitCommand struct {
 	timeout time.Duration
@@ -68,6 +72,7 @@ func (c *waitCommand) Flags(f *cli.FlagSet) {
 type candidate struct {
 	name   string
 	faults []string // why it is not healthy in DNS; none if it is
+	final  bool     // its labels or ports keep the container out, and it cannot get others
 	inDNS  []string // its names there, unless the argument is one of them
 }
 
@@ -75,6 +80,8 @@ type candidate struct {
 type sighting struct {
 	local   []candidate // containers of this host
 	service []candidate // instances of the service, or else of containers on other hosts
+
+	look *catalogLook // nil if DNS was asked
 
 	repeated  []string // the names in service that are instances of the containers in local
 	unserved  []string // this host's running containers that ask for the service, if only other hosts serve it
@@ -115,6 +122,7 @@ func (c *waitCommand) Run(e *cli.Env, args []string) int {
 
 // await waits for the present subject. The timeout counts from began.
 func (c *waitCommand) await(e *cli.Env, began time.Time) int {
+	said, asked := map[string]bool{}, time.Now()
 	for {
 		seen, err := c.look(e)
 		if healthy, enough := c.verdict(seen); err == nil && enough {
@@ -127,18 +135,28 @@ func (c *waitCommand) await(e *cli.Env, began time.Time) int {
 		if errors.Is(err, errOtherDomain) {
 			return e.Errorf("Error: %v", err)
 		}
-		if c.timeout > 0 && time.Since(began) >= c.timeout || backoff.Sleep(e.Ctx, waitPoll) != nil {
-			e.Errorf("Error: %s is not healthy in DNS after %v:",
-				plain.Line(c.name), time.Since(began).Round(waitPoll))
-			for _, line := range c.whyNot(e, seen, err) {
-				e.Errorf("  %s", plain.Line(line))
-			}
-			if err == nil && len(seen.local)+len(seen.service) == 0 {
-				inventory.SuggestService(e, c.name)
-			}
-			return 1
+		hopeless := c.isID() && len(seen.local) == 1 && seen.local[0].final // a name may pass to another container
+		timedOut := c.timeout > 0 && time.Since(began) >= c.timeout
+		if hopeless || timedOut || backoff.Sleep(e.Ctx, waitPoll) != nil {
+			return c.giveUp(e, seen, err, time.Since(began))
+		}
+		if err == nil && seen.look != nil && time.Since(asked) >= causesPoll {
+			sayCauses(e, seen, said)
+			asked = time.Now()
 		}
 	}
+}
+
+func (c *waitCommand) giveUp(e *cli.Env, seen sighting, err error, waited time.Duration) int {
+	name := c.shown(e, plain.Each(seen.local, func(x candidate) string { return x.name })...)
+	e.Errorf("Error: %s is not healthy in DNS after %v:", plain.Line(name), waited.Round(waitPoll))
+	for _, line := range c.whyNot(e, seen, err) {
+		e.Errorf("  %s", plain.Line(line))
+	}
+	if err == nil && len(seen.local)+len(seen.service) == 0 {
+		inventory.SuggestService(e, c.name)
+	}
+	return 1
 }
 
 // lookLimit bounds one look, so that an agent that hangs cannot outlast the timeout by much.
@@ -162,6 +180,24 @@ func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
 // shortID is the length of a container's ID as Docker prints it.
 const shortID = 12
 
+// isID reports whether the argument is a container's ID, which nobody takes for a name in DNS.
+func (c *waitCommand) isID() bool { return len(c.name) >= shortID && inventory.MayBeID(c.name) }
+
+// shown returns the argument. In place of an ID, a terminal gets the names that it stands for.
+func (c *waitCommand) shown(e *cli.Env, names ...string) string {
+	if c.isID() && len(names) > 0 && e.Width() > 0 {
+		return enumerate(names)
+	}
+	return c.name
+}
+
+func enumerate(names []string) string {
+	if len(names) > few {
+		return plain.Some(names, few, plain.Line)
+	}
+	return strings.Join(names, " and ")
+}
+
 // report says what is healthy. Scripts read that line, so what the argument has turned out to mean is a note.
 func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string, leftAlone ...string) {
 	var names, inDNS []string
@@ -176,17 +212,9 @@ func (c *waitCommand) report(e *cli.Env, healthy []candidate, unserved []string,
 		return
 	}
 	inDNS = slices.DeleteFunc(slices.Compact(inDNS), alone)
-	subject, dnsNames := c.name, strings.Join(inDNS, " and ")
-	if len(inDNS) > few {
-		dnsNames = plain.Some(inDNS, few, plain.Line)
-	}
-	isID := len(c.name) >= shortID && inventory.MayBeID(c.name) // which nobody takes for a name in DNS
-	if isID && dnsNames != "" && e.Width() > 0 {
-		subject = dnsNames
-	}
-	e.Printf("%s is healthy in DNS: %s", subject, strings.Join(names, ", "))
-	if !isID && dnsNames != "" {
-		e.Errorf("Note: its name in DNS is %s", plain.Line(dnsNames))
+	e.Printf("%s is healthy in DNS: %s", c.shown(e, inDNS...), strings.Join(names, ", "))
+	if !c.isID() && len(inDNS) > 0 {
+		e.Errorf("Note: its name in DNS is %s", plain.Line(enumerate(inDNS)))
 	}
 	if len(unserved) > 0 {
 		e.Errorf("Note: no instance on this host is healthy yet; to wait for that, run `berth wait %s`",

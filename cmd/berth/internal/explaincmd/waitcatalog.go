@@ -101,7 +101,12 @@ func (c *waitCommand) lookInCatalog(e *cli.Env) (seen sighting, err error) {
 	if seen.service, err = l.candidates(entries); err == nil && !c.serviceOnly && len(seen.local) == 0 {
 		seen.unserved = l.unserved(entries)
 	}
-	seen.leftAlone = l.leftAlone
+	seen.look, seen.leftAlone = l, l.leftAlone
+	for _, instances := range l.services {
+		if shared := serviceurl.SharedName(instances); shared != "" {
+			l.notes = append(l.notes, shared)
+		}
+	}
 	seen.notes = slices.Compact(slices.Sorted(slices.Values(l.notes)))
 	return seen, err
 }
@@ -235,7 +240,7 @@ func (l *catalogLook) candidates(entries []*berth.HealthEntry) (list []candidate
 			continue
 		}
 		index[id] = len(list)
-		list = append(list, candidate{inventory.Shown(l.e, x), faults, l.otherName(x)})
+		list = append(list, candidate{name: inventory.Shown(l.e, x), faults: faults, inDNS: l.otherName(x)})
 	}
 	return list, nil
 }
@@ -400,6 +405,14 @@ func reportedContainers(reports []berth.ContainerReport, name string) (found []l
 	return found
 }
 
+// isFinal reports whether a container is not registered because of how it was created.
+func isFinal(r berth.ContainerReport) bool {
+	if r.Reason == "explicit-no-name" { // unless the engine has yet to show a Swarm service's labels
+		return located{ContainerReport: r}.furtherDetail() == ""
+	}
+	return slices.Contains([]string{"ignored-by-key", "loopback-only", "bad-id", "name-not-allowed", "too-much"}, r.Reason)
+}
+
 // judgeContainer finds out whether all instances of a container's present run are healthy in DNS.
 func (l *catalogLook) judgeContainer(c localContainer, r berth.ContainerReport) (out candidate, err error) {
 	out.name = c.name
@@ -432,7 +445,7 @@ func (l *catalogLook) judgeContainer(c localContainer, r berth.ContainerReport) 
 		l.judged = append(l.judged, inventory.Shown(l.e, entries[i]))
 	}
 	if !registered {
-		out.faults = []string{notRegistered(r)}
+		out.faults, out.final = []string{notRegistered(r)}, isFinal(r)
 	}
 	if named {
 		out.inDNS = nil

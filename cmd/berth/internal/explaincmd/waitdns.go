@@ -32,7 +32,7 @@ func (c *waitCommand) lookInDNS(e *cli.Env) (seen sighting, err error) {
 				return seen, err
 			}
 			inDNS := []string{container.name + ".container." + c.domain}
-			seen.local = append(seen.local, candidate{container.name, faults, inDNS})
+			seen.local = append(seen.local, candidate{name: container.name, faults: faults, inDNS: inDNS})
 		}
 	}
 	for _, kind := range []string{"service", "container", "project"} {

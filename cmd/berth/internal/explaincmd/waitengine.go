@@ -14,6 +14,7 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/cmd/berth/internal/inventory"
 	"berth/internal/dockerapi"
+	"berth/internal/text/plain"
 	"berth/registrator"
 )
 
@@ -34,6 +35,9 @@ type localContainer struct {
 }
 
 func (c localContainer) whyStopped() string {
+	if c.state == "paused" {
+		return "the container is paused: run `docker unpause " + plain.Operand(c.name) + "`"
+	}
 	return "the container is " + c.state + ": " + cmp.Or(c.startError, "see `docker logs`")
 }
 

@@ -1,0 +1,126 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"berth/internal/problems"
+	"berth/internal/testkit/testutil"
+	"berth/registrator/enginetest"
+)
+
+func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
+	t.Parallel()
+	engine, docker := serveEngine(t)
+	a := startLive(t, "-docker", docker, "-docker-ip", "127.0.0.1", "-docker-explicit")
+	engine.Pause(runContainer(engine, "nap-1", "81", "SERVICE_NAME=nap"))
+	loop := runContainer(engine, "loop-1", "82", "SERVICE_NAME=loop")
+	runContainer(engine, "typo-1", "83", "SERVICE_NAEM=typo")
+	var ports []string
+	for n := range 20 {
+		ports = append(ports, fmt.Sprint(7000+n, "/tcp"))
+	}
+	for _, name := range []string{"range-1", "range-2"} {
+		engine.Run(enginetest.Container{Name: name, Exposed: ports, Labels: map[string]string{"SERVICE_NAME": "range"}})
+	}
+	a.awaitOutput("loop", "catalog", "services")
+	engine.Die(loop, 3, true)
+	a.awaitProblems(problems.KindCrash, problems.KindServiceDown, problems.KindMisspeltLabel, problems.KindUnregistered, problems.KindUnregistered)
+
+	for arg, c := range map[string]struct{ cause, step string }{
+		"nap":              {"paused", "Run `docker unpause nap-1` on n1."},
+		"nap-1":            {"paused", "Run `docker unpause nap-1` on n1."},
+		"loop":             {"exited with code 3", "Read `docker logs loop-1` on n1."},
+		"LOOP":             {"exited with code 3", "Read `docker logs loop-1` on n1."},
+		"typo-1":           {"did you mean SERVICE_NAME?", "docker compose up -d"},
+		"typo":             {"did you mean SERVICE_NAME?", "docker compose up -d"},
+		"range":            {"is not published", "docker run -p"},
+		"-node n1 range-2": {"is not published", "docker run -p"},
+	} {
+		screen := onTerminal(t, "explain "+arg, append(a.environ(), noColour)...)
+		words := strings.Join(strings.Fields(screen), " ")
+		_, afterCause, _ := strings.Cut(words, c.cause)
+		if strings.Count(words, c.cause) != 1 || !strings.Contains(afterCause, c.step) || !strings.Contains(words, "on n1") {
+			t.Errorf("explain %s: want the host, %q once, and then %q:\n%s", arg, c.cause, c.step, screen)
+		}
+		if strings.Count(screen, "\n") > 13 {
+			t.Errorf("explain %s is too long:\n%s", arg, screen)
+		}
+		for _, detail := range []string{"Taken", "Told to", "Also named", "not-published", "explicit-no-name", "running", "restarting"} {
+			result{stdout: words}.mustNotSay(t, detail)
+		}
+	}
+	testutil.Equal(t, strings.Count(a.run("explain", "range-1").stdout, "(not-published)"), 21)
+}
+
+func TestWait_SaysTheCauseAtOnce(t *testing.T) {
+	t.Parallel()
+	h := startWaitHost(t, "", "-docker-explicit")
+	app := func(label string) string {
+		return h.engine.Run(enginetest.Container{Name: "app", Exposed: []string{"80/tcp"}, Labels: map[string]string{label: "web"}})
+	}
+	id := app("SERVICE_NAEM")
+	h.wait("-timeout", "0", id).mustSay(t, 1, "Error: "+id+" is not healthy", "did you mean SERVICE_NAME?")
+	mustShow(t, onTerminal(t, "wait -timeout 0 "+id, append(h.environ(), noColour, "DOCKER_HOST=unix://"+h.socket)...), "Error: app is not healthy")
+
+	// A name outlasts the container, so its wait goes on.
+	var waits sync.WaitGroup
+	for _, name := range []string{"app", "web"} {
+		said := new(lockedBuffer)
+		waits.Go(func() {
+			status := run([]string{"berth", "wait", name}, append(h.environ(), "DOCKER_HOST=unix://"+h.socket), nil, said, said)
+			if status != 0 || strings.Count(said.String(), "still waiting") != 1 {
+				t.Errorf("wait %s: status %d:\n%s", name, status, said)
+			}
+		})
+		testutil.Eventually(t, 30*time.Second, 50*time.Millisecond, func() error {
+			if !strings.Contains(said.String(), "still waiting. Container app has a misspelt label (on n1)") {
+				return fmt.Errorf("wait %s says %q", name, said)
+			}
+			return nil
+		})
+	}
+	h.engine.Stop(id)
+	h.engine.Remove(id)
+	app("SERVICE_NAME")
+	waits.Wait()
+}
+
+func TestWait_IsPatientWithAContainerThatStarts(t *testing.T) {
+	t.Parallel()
+	h := startWaitHost(t, "")
+	id := h.compose("shop-app-1", "starting")
+	r := h.wait("-timeout", "1500ms", id)
+	r.mustNotSay(t, "still waiting")
+	waited, err := time.ParseDuration(regexp.MustCompile(`after (\S+):`).FindStringSubmatch(r.stderr)[1])
+	testutil.NoError(t, err)
+	testutil.Equal(t, waited >= 1500*time.Millisecond, true)
+}
+
+func TestTwoProjectsUnderOneName(t *testing.T) {
+	t.Parallel()
+	h := startWaitHost(t, "")
+	redis := func(project, replica string) {
+		name := project + "-redis-" + replica
+		h.engine.Run(enginetest.Container{Name: name, Exposed: []string{"6379/tcp"}, Labels: map[string]string{
+			"SERVICE_NAME": "redis", "com.docker.compose.service": "redis", "com.docker.compose.project": project,
+		}})
+		h.wait(name).mustSay(t, 0)
+	}
+	redis("data", "1")
+	redis("data", "2")
+	h.wait("redis").mustNotSay(t, "projects")
+	h.run("explain", "redis").mustNotSay(t, "projects")
+	redis("blog", "1")
+	const sentence = "The instances of redis are of different Compose projects, blog and data,"
+	for _, name := range []string{"redis", "redis.service.consul", "blog-redis-1"} {
+		h.wait(name).mustSay(t, 0, sentence)
+		h.run("explain", name).mustSay(t, 0, sentence)
+		mustShow(t, onTerminal(t, "explain "+name, append(h.environ(), noColour)...), sentence)
+	}
+	h.run("doctor").mustSay(t, 0, "No problems.")
+}

@@ -1,0 +1,72 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"berth/internal/testkit/lab"
+	"berth/internal/testkit/testutil"
+)
+
+// TestScreens breaks services on a client in everyday ways. The notification and the first screen of `berth explain` must
+// each have the host, the cause and the next command.
+func TestScreens(t *testing.T) {
+	testutil.Long(t)
+	l := lab.New(t)
+	hosts := l.Cluster(2, exampleImage)
+	server, a := hosts[0], hosts[1]
+	server.Sh(`cat >/etc/berth/notify.yaml <<'END'
+notify:
+  delay: 1s
+  command: [sh, -c, 'echo $NOTIFICATION_TITLE $NOTIFICATION_TEXT >>/var/lib/berth/sent']
+END
+berth reload`)
+	thaw := func() { _, _ = a.Try("docker unpause nap-1") } // a host with a frozen process cannot be killed
+	t.Cleanup(thaw)
+	says := func(where, text string, want ...string) {
+		t.Helper()
+		t.Logf("%s:\n%s", where, text)
+		for _, part := range append(want, a.Name) {
+			if !strings.Contains(strings.Join(strings.Fields(text), " "), part) {
+				t.Errorf("%s lacks %q", where, part)
+			}
+		}
+	}
+	check := func(service, cause, command string, from ...*lab.Host) {
+		t.Helper()
+		sent := fmt.Sprintf("grep -w %s /var/lib/berth/sent | grep -F %q", service, cause)
+		server.Await(sent)
+		says("the notification about "+service, server.Sh(sent+" | head -n 1"), cause, command)
+		for _, h := range from {
+			screen := h.Sh("NO_COLOR=1 script -qc 'stty cols 100 rows 24; berth explain " + service + "' /dev/null </dev/null")
+			says("berth explain "+service+" on "+h.Name, screen, cause, command)
+			if lines := strings.Count(screen, "\n") + 1; lines > 14 {
+				t.Errorf("berth explain %s has %d lines", service, lines)
+			}
+		}
+	}
+	for n, c := range []struct{ service, run, then, cause, command string }{
+		{"nap", "-p $P:8080 $NAME berth-webapp 8080", "berth wait nap-1; docker pause nap-1", "paused", "docker unpause nap-1"},
+		{"crash", "-p $P:8080 $NAME berth-webapp 8080", "berth wait crash-1; until curl -s localhost:$P; do sleep 0.1; done; curl -XPOST localhost:$P/crash || true",
+			"exited with code 1", "docker logs crash-1"},
+		{"loop", "--restart always -p $P:8080 $NAME berth-webapp -no-such-flag", "", "exited with code 2", "docker logs loop-1"},
+		{"deaf", "-p $P:8080 $NAME -l SERVICE_8080_CHECK_HTTP=/health berth-webapp 9090", "", "/health", "docker logs deaf-1"},
+		{"sick", "-p $P:8080 $NAME -v /usr:/usr:ro -v /bin:/bin:ro --health-cmd 'echo no database; false' --health-interval 1s glibc sleep 1h", "",
+			"no database", "docker logs sick-1"},
+		{"typo", "-p $P:8080 -l SERVICE_8080_NAEM=typo berth-webapp 8080", "", "did you mean SERVICE_8080_NAME?", "docker compose up -d"},
+		{"local", "-p 127.0.0.1:$P:8080 $NAME berth-webapp 8080", "", "published on this host only", "docker run -p"},
+		{"closed", "$NAME berth-webapp 8080", "", "is not published", "docker run -p"},
+	} {
+		a.Sh(fmt.Sprintf("P=%d NAME='-l SERVICE_8080_NAME=%s'; docker run -d --name %[2]s-1 %s; %s", 8000+n, c.service, c.run, c.then))
+		check(c.service, c.cause, c.command, server, a)
+	}
+
+	a.Sh("docker run -d --name far-1 -p 8100:8080 -l SERVICE_NAME=far berth-webapp 8080; berth wait far-1")
+	server.Sh("berth wait far")
+	thaw()
+	a.PowerOff()
+	check("far", "does not answer", "berth remove "+a.Name, server)
+}
