@@ -17,13 +17,18 @@ async function use(secret, stays) {
 
 /** @param {object} props of the checkbox */
 function stayBox(props) {
-  return h('label', { class: 'stay', key: 'stay' },
+  return h('label', { class: 'stay' },
     h('input', { type: 'checkbox', name: 'stay', ...props }), 'Stay signed in on this device');
 }
 
-// stayChoice decides whether the present login outlives the browser.
-export function stayChoice() {
-  return stayBox({ checked: credential.stays, onchange: (e) => credential.set(credential.login, e.target.checked) });
+/**
+ * Decides whether the present login outlives the browser.
+ * @param {string} [look] a class for the style sheet
+ */
+export function stayChoice(look) {
+  return h('div', { class: look, key: 'stay' },
+    stayBox({ checked: credential.stays, onchange: (e) => credential.set(credential.login, e.target.checked) }),
+    h('small', {}, 'Otherwise the login ends when the browser quits.'));
 }
 
 // signIn is the whole screen while the agent refuses this page's token.

@@ -43,7 +43,7 @@ function draw() {
   if (fleet.refused) credential.fallBack();
   const closed = fleet.refused || (fleet.partial && !fleet.hosts.length && !(token.get() && parts[0] === 'keys'));
   const view = closed && parts[0] !== 'access' ? refused() : page?.screen(name, query) || missing(name || parts[0]);
-  show(main, login.offerToStay && !closed && stayChoice(), view.body);
+  show(main, view.body, login.offerToStay && !closed && stayChoice('offer'));
   show($('nav'), pages.map((p) => navigation(p, parts[0])), h('button', { class: 'more', onclick: () => openSearch(pages, true) }, 'More', badge('cluster')));
   document.title = view.title + ' · berth';
   announce(main.querySelector('h1')?.textContent);

@@ -88,6 +88,7 @@ func TestBookmark(t *testing.T) {
 		p := browser.newTab(link)
 		p.says(signedIn)
 		p.until(`!isSecureContext && ` + stayBox + `.checked === false`)
+		checkOfferToStay(p)
 		p.pictures("login-link")
 		visible := value[string](p, `location.href + document.cookie + JSON.stringify(localStorage)`)
 		testutil.Equal(t, strings.Contains(visible, secret), false)
@@ -142,6 +143,16 @@ func TestBookmark(t *testing.T) {
 		browser.newTab("").says("Your token has expired, was revoked")
 		browser.newTab(link).says("This link has expired, was revoked")
 	})
+}
+
+// checkOfferToStay wants the offer below the headline, explained, and within reach without scrolling.
+func checkOfferToStay(p *page) {
+	p.says("Otherwise the login ends when the browser quits.")
+	for _, width := range []int64{390, 1440} {
+		p.size(width, 500)
+		p.until(`((box) => box.top > document.querySelector("h1").getBoundingClientRect().bottom &&
+			document.elementFromPoint(box.x + 5, box.y + 5) === ` + stayBox + `)(` + stayBox + `.getBoundingClientRect())`)
+	}
 }
 
 func checkBookmarksScreens(p *page, name string) {
