@@ -7,7 +7,7 @@ import { fleet, resting } from './fleet.js';
 import { harbour, light } from './harbour.js';
 import { history } from './history.js';
 import { filterBox, matcher, usualWords } from './match.js';
-import { answerOf, clock, count, head, icon, link, names, nothing, section } from './parts.js';
+import { answerOf, count, head, icon, link, names, nothing, section } from './parts.js';
 import { problemList } from './problemlist.js';
 import { gaps, problems } from './problems.js';
 import { failureTolerance } from './tolerance.js';
@@ -39,39 +39,15 @@ function title(list) {
   return fails ? 'Not every check passes' : allWell;
 }
 
-/**
- * Returns since when the headline is true, or undefined when that is not known.
- * @param {Problem[]} list
- * @param {string} headline
- */
-function startOf(list, headline) {
-  if (list.length) {
-    const worst = list.filter((problem) => problem.Severity === list[0].Severity);
-    return Math.min(...worst.map((problem) => Date.parse(problem.Since)));
-  }
-  if (headline !== allWell) {
-    return undefined;
-  }
-  const changes = history({ since: '24h', limit: 500 }).value;
-  return changes?.find((change) => change.what === 'passing' || change.what === 'returned')?.at;
-}
-
-/**
- * @param {Problem[]} list
- * @param {string} headline
- */
-function subtitle(list, headline) {
+function subtitle() {
   const { pending, partial } = gaps();
-  const start = startOf(list, headline) || 0;
-  const warnings = list.filter((problem) => problem.Severity !== 'critical').length;
-  const healthy = fleet.instances.filter((i) => i.status === 'ok').length.toLocaleString('en');
+  const healthy = fleet.instances.filter((i) => i.status === 'ok').length;
   const instances = count(fleet.instances.length, 'instance');
   const sites = fleet.datacenters.length;
   const hosts = count(fleet.hosts.length, 'host') + (sites > 1 ? ` in ${sites} datacenters` : '');
+  const share = `${healthy.toLocaleString('en')} of ${instances} on ${hosts}`;
   return [
-    start > 0 && `Since ${clock(start)}.`,
-    warnings > 0 && warnings < list.length && `${count(warnings, 'more needs', 'more need')} attention.`,
-    fleet.instances.length > 0 && `${healthy} of ${instances} on ${hosts} are healthy.`,
+    fleet.instances.length > 0 && `${share} ${healthy === 1 ? 'is' : 'are'} healthy.`,
     pending.length > 0 && `Waiting for ${names(pending)}.`,
     partial && 'You see only what your token may read.',
   ].filter(Boolean).join(' ');
@@ -123,7 +99,7 @@ export function overview(_name, query) {
   return {
     title: 'Overview',
     body: [
-      head(headline, subtitle(list, headline), failureTolerance()),
+      head(headline, subtitle(), failureTolerance()),
       problemList(list, { brief: true }),
       headline === allWell && h('p', { class: 'well', key: 'well' }, icon('ok'), 'No open problem.'),
       harbourSection(query.get('q') || ''),

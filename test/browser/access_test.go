@@ -40,7 +40,7 @@ func TestAccess(t *testing.T) {
 	p.says("Sign in")
 	p.fill("ACL token", reader)
 	p.clickAndLoad("Sign in")
-	p.says("1 of 1 instance on 1 host are healthy")
+	p.says("1 of 1 instance on 1 host is healthy")
 	p.open("services/shop")
 	p.until(`[...document.querySelectorAll("main button")].some((b) => b.innerText === "Drain..." && b.disabled && b.title === "Your token lacks service:write for shop")`)
 	p.open("access")
@@ -84,7 +84,7 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	readOnly := url()
 	p.base = a.url
 	p.do(chromedp.Navigate(readOnly))
-	p.says("1 of 1 instance on 1 host are healthy")
+	p.says("1 of 1 instance on 1 host is healthy")
 	testutil.Equal(t, value[bool](p, `navigation.entries().some((e) => e.url.includes("login"))`), false)
 	p.open("services/shop")
 	p.until(drain + `?.title.includes("read-only")`)
@@ -98,7 +98,7 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	value[string](p, "location.href = "+quote(readOnly))
 	p.says("This login has expired or was used before")
 	value[string](p, "location.href = "+quote(url("-write")))
-	p.says("1 of 1 instance on 1 host are healthy")
+	p.says("1 of 1 instance on 1 host is healthy")
 	p.open("services/shop")
 	p.until(drain + `?.disabled === false`)
 }

@@ -106,7 +106,7 @@ func TestProblems_Rows(t *testing.T) {
 	}), "")
 	p.headline("One thing is broken")
 	p.says("Down: db, shop")
-	p.says("11 more need attention")
+	p.until(`document.querySelector(".head p").innerText === "1 of 1 instance on 1 host is healthy."`)
 	p.says(evil + "\n\nRemedy: " + evil)
 	p.counts("Services 2, Hosts 1, Containers 1, Cluster 9")
 	links := `[...document.querySelectorAll(".problems .what a")].map((a) => a.hash)`
