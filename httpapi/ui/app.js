@@ -13,8 +13,8 @@ import { fleet, start, tryNow } from './fleet.js';
 import { host, hosts } from './hosts.js';
 import { keys } from './keys.js';
 import { login } from './login.js';
-import { overview } from './overview.js';
-import { clock, head, link, names } from './parts.js';
+import { overview, verdict } from './overview.js';
+import { clock, head, link, names, state } from './parts.js';
 import { countFor } from './problemlist.js';
 import { followProblems } from './problems.js';
 import { leaderless, onRights } from './rights.js';
@@ -44,6 +44,8 @@ function draw() {
   const closed = fleet.refused || (fleet.partial && !fleet.hosts.length && !(token.get() && parts[0] === 'keys'));
   const view = closed && parts[0] !== 'access' ? refused() : page?.screen(name, query) || missing(name || parts[0]);
   show(main, view.body, login.offerToStay && !closed && stayChoice('offer'));
+  const { status, short } = verdict();
+  show($('verdict'), !closed && status && state(status, short));
   show($('nav'), pages.map((p) => navigation(p, parts[0])), h('button', { class: 'more', onclick: () => openSearch(pages, true) }, 'More', badge('cluster')));
   document.title = view.title + ' · berth';
   announce(main.querySelector('h1')?.textContent);
@@ -74,8 +76,7 @@ function announce(text) {
 
 function connection() {
   const lost = fleet.lost, stuck = !lost && leaderless(), gone = [...fleet.silent.keys()];
-  root.classList.toggle('offline', lost > 0);
-  $('live').querySelector('span').textContent = lost ? 'Not connected' : fleet.agent ? `Live, ${fleet.agent}` : 'Live';
+  $('live').textContent = lost ? 'Not connected' : fleet.agent ? `Live, ${fleet.agent}` : 'Live';
   $('offline').hidden = !lost && !stuck && !gone.length;
   $('offline').textContent = lost ? `No answer from this agent since ${clock(lost)}. You see what it said last. Trying again.`
     : stuck ? 'Nothing can be changed now: the servers have no leader. Names are still answered.' : `No answer from ${names(gone)}. You see what was said last.`;

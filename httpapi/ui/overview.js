@@ -7,36 +7,43 @@ import { fleet, resting } from './fleet.js';
 import { harbour, light } from './harbour.js';
 import { history } from './history.js';
 import { filterBox, matcher, usualWords } from './match.js';
-import { answerOf, count, head, icon, link, names, nothing, section } from './parts.js';
+import { answerOf, count, head, icon, link, names, nothing, section, state } from './parts.js';
 import { problemList } from './problemlist.js';
 import { gaps, problems } from './problems.js';
 import { failureTolerance } from './tolerance.js';
 
-/** @typedef {import('./problems.js').Problem} Problem */
 /** @typedef {import('./history.js').Change} Change */
 
-const allWell = 'Everything is healthy';
-
-/** @param {Problem[]} list */
-function title(list) {
+/**
+ * Says how the cluster is doing. `status` and `short` are missing while that is not clear.
+ * @returns {{headline: string, status?: 'down' | 'degraded' | 'ok', short?: string}}
+ */
+export function verdict() {
+  const list = problems();
   const broken = list.filter((problem) => problem.Severity === 'critical').length;
   if (broken) {
-    return broken === 1 ? 'One thing is broken' : `${broken} things are broken`;
+    const headline = broken === 1 ? 'One thing is broken' : `${broken} things are broken`;
+    return { headline, status: 'down', short: `${broken} broken` };
   }
-  if (list.length) {
-    return list.length === 1 ? 'One thing needs attention' : `${list.length} things need attention`;
+  const warnings = list.length;
+  if (warnings) {
+    const headline = warnings === 1 ? 'One thing needs attention' : `${warnings} things need attention`;
+    return { headline, status: 'degraded', short: count(warnings, 'warning') };
   }
   const { pending, partial } = gaps();
   if (pending.length) {
-    return 'Looking for problems';
+    return { headline: 'Looking for problems' };
   }
   if (partial) {
-    return 'No problem in what your token may read';
+    return { headline: 'No problem in what your token may read' };
   }
   // The catalog can be ahead of the list, and a check that only warns need not be in it.
   const fails = fleet.hosts.some((host) => !host.alive) ||
     fleet.instances.some((i) => i.status !== 'ok' && !resting.includes(i.status));
-  return fails ? 'Not every check passes' : allWell;
+  if (fails) {
+    return { headline: 'Not every check passes' };
+  }
+  return { headline: 'Everything is healthy', status: 'ok', short: 'Healthy' };
 }
 
 function subtitle() {
@@ -95,13 +102,13 @@ function lastChanges(changes) {
  */
 export function overview(_name, query) {
   const list = problems();
-  const headline = title(list);
+  const { headline, status = '' } = verdict();
   return {
     title: 'Overview',
     body: [
-      head(headline, subtitle(), failureTolerance()),
+      head(list.length ? state(status, headline) : headline, subtitle(), failureTolerance()),
       problemList(list, { brief: true }),
-      headline === allWell && h('p', { class: 'well', key: 'well' }, icon('ok'), 'No open problem.'),
+      status === 'ok' && h('p', { class: 'well', key: 'well' }, icon('ok'), 'No open problem.'),
       harbourSection(query.get('q') || ''),
       section(
         ['Last hour', link('activity', 'All activity', 'go')],

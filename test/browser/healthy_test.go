@@ -16,7 +16,7 @@ import (
 
 // warnings lists what is amber or red on the screen, by the classes that style.css gives those colours.
 const warnings = `[...document.querySelectorAll(
-	".warn, .degraded, .out, .down, .lost, .failed, .problems, #nav b, #offline, .offline, [role=alert]")]
+	".warn, .degraded, .out, .down, .lost, .failed, .problems, #nav b, #offline, [role=alert]")]
 	.filter((e) => e.checkVisibility())
 	.map((e) => e.getAttribute("class") + ": " + e.parentElement.textContent.slice(0, 200)).join("\n")`
 

@@ -34,6 +34,40 @@ func TestMeaning_OutageAndBadReplica(t *testing.T) {
 			t.Errorf("on %q both are %s", screen, outage)
 		}
 	}
+
+	// The headline, and the header of every screen, have the shape of the worst problem.
+	outage, replica := p.shapeIn(".problems li, tr", "mailer"), p.shapeIn(".problems li, tr", "shop")
+	checkVerdict(p, "One thing is broken", "1 broken", outage)
+	a.check("mailer-1", "passing", "")
+	checkVerdict(p, "One thing needs attention", "1 warning", replica)
+	a.check("shop-1", "passing", "")
+	p.until(`document.querySelector("aside").innerText.includes("Healthy")`)
+}
+
+// greenMarks counts the marks in the colour of health, in the header and beside the headline.
+const greenMarks = `(() => {
+	const probe = document.body.appendChild(document.createElement("i"))
+	probe.style.color = "var(--ok)"
+	const green = getComputedStyle(probe).color
+	probe.remove()
+	return [...document.querySelectorAll("aside *, .head *")].filter((e) => {
+		const style = getComputedStyle(e)
+		return e.checkVisibility() && [style.color, style.backgroundColor].includes(green)
+	}).length
+})()`
+
+func checkVerdict(p *page, headline, short, shape string) {
+	p.t.Helper()
+	for _, width := range []int64{390, 1440} {
+		p.size(width, 900)
+		p.show("")
+		testutil.Equal(p.t, p.shapeIn("h1", headline), shape)
+		for _, screen := range []string{"", "keys"} {
+			p.show(screen)
+			testutil.Equal(p.t, p.shapeIn("aside > a", short), shape)
+			testutil.Equal(p.t, value[int](p, greenMarks), 0)
+		}
+	}
 }
 
 // The servers warn when the list of problems does: a lone one is fine, two are not, and nor are two of three.

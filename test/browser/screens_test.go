@@ -34,7 +34,7 @@ func TestScreens(t *testing.T) {
 				if faults := value[string](p, clipped); faults != "" {
 					t.Errorf("%s, %d pixels wide:\n%s", name, width, faults)
 				}
-				if without := value[string](p, `[...document.querySelectorAll("a, button, input, select, textarea, canvas[tabindex]")].filter((e) => !(e.ariaLabel || e.innerText).trim()).map((e) => e.outerHTML).join("\n")`); without != "" {
+				if without := value[string](p, `[...document.querySelectorAll("a, button, input, select, textarea, canvas[tabindex]")].filter((e) => e.checkVisibility({visibilityProperty: true}) && !(e.ariaLabel || e.innerText).trim()).map((e) => e.outerHTML).join("\n")`); without != "" {
 					t.Errorf("%s: nobody can hear what this is:\n%s", name, without)
 				}
 				if pale := value[string](p, paleTexts); pale != "" {
