@@ -76,6 +76,7 @@ function morph(old, next) {
 }
 
 function morphAttributes(old, next) {
+  if (old.nodeName === 'DETAILS') next.open = old.open; // the user decides that
   for (const { name } of [...old.attributes]) if (name !== 'style' && !next.hasAttribute(name)) old.removeAttribute(name);
   for (const { name, value } of next.attributes) if (name !== 'style' && old.getAttribute(name) !== value) old.setAttribute(name, value);
   if (old.style.cssText !== next.style.cssText) old.style.cssText = next.style.cssText;

@@ -127,6 +127,26 @@ function outage({ What, Down = [] }) {
   return h('p', { class: 'outage' }, 'Down: ', links, rest);
 }
 
+const phone = matchMedia('(max-width: 760px)'); // as in style.css
+phone.addEventListener('change', () => dispatchEvent(new Event('kept')));
+
+/**
+ * Shows what to do about a problem. A phone folds that, so that more problems fit its screen.
+ * @param {Problem} problem
+ */
+function remedy(problem) {
+  const dismissal = problem.Dismissible && dismissButton(problem);
+  if (!problem.Remedy) {
+    return dismissal;
+  }
+  const steps = withCommands(inOrder(problem.Remedy));
+  if (phone.matches) {
+    return h('details', { key: 'remedy' },
+      h('summary', {}, 'Remedy'), h('p', { class: 'todo' }, steps), dismissal);
+  }
+  return [h('p', { class: 'todo' }, h('b', {}, 'Remedy: '), steps), dismissal];
+}
+
 const maxWhy = 240; // characters, in a brief list
 
 /**
@@ -134,7 +154,7 @@ const maxWhy = 240; // characters, in a brief list
  * @param {boolean} brief
  */
 function row(problem, brief) {
-  const { What, Why = '', Remedy, Datacenter } = problem;
+  const { What, Why = '', Datacenter } = problem;
   const critical = problem.Severity === 'critical';
   const why = brief && Why.length > maxWhy ? `${Why.slice(0, maxWhy)}…` : Why;
   const start = Date.parse(problem.Since);
@@ -152,8 +172,7 @@ function row(problem, brief) {
     start > 0 && since(start),
     outage(problem),
     why && h('p', { class: 'why' }, inOrder(why.trim())),
-    Remedy && h('p', { class: 'todo' }, h('b', {}, 'Remedy: '), withCommands(inOrder(Remedy))),
-    problem.Dismissible && dismissButton(problem));
+    remedy(problem));
 }
 
 let expandedAt = ''; // the screen on which the user has asked for all rows

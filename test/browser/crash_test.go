@@ -53,6 +53,7 @@ func TestCrash_ShownUntilDismissed(t *testing.T) {
 	other.picture("crash-reader")
 
 	p.show("")
+	p.click("Remedy") // the page is still as narrow as a phone
 	p.click("Dismiss...")
 	p.click("Dismiss")
 	p.headline("Everything is healthy")

@@ -35,13 +35,33 @@ func TestMeaning_OutageAndBadReplica(t *testing.T) {
 		}
 	}
 
+	checkFoldedRemedy(p, a)
+
 	// The headline, and the header of every screen, have the shape of the worst problem.
-	outage, replica := p.shapeIn(".problems li, tr", "mailer"), p.shapeIn(".problems li, tr", "shop")
+	outage, replica := p.shapeIn(".problems li", "mailer"), p.shapeIn(".problems li", "shop")
 	checkVerdict(p, "One thing is broken", "1 broken", outage)
 	a.check("mailer-1", "passing", "")
 	checkVerdict(p, "One thing needs attention", "1 warning", replica)
 	a.check("shop-1", "passing", "")
 	p.until(`document.querySelector("aside").innerText.includes("Healthy")`)
+}
+
+// checkFoldedRemedy opens one remedy on a phone. It stays open while the problems change.
+func checkFoldedRemedy(p *page, a *agent) {
+	const shown = `[...document.querySelectorAll(".todo")].filter((e) => e.checkVisibility()).length`
+	p.show("")
+	p.until(shown + ` === 2`)
+	p.size(390, 844)
+	p.until(shown + ` === 0`)
+	p.click("Remedy") // that of mailer, which comes first
+	p.until(shown + ` === 1`)
+	a.check("mailer-1", "critical", "no route to host")
+	a.service("cart", "cart-1", "critical", "503")
+	p.headline("2 things are broken")
+	p.says("no route to host")
+	testutil.Equal(p.t, value[int](p, shown), 1)
+	p.until(`document.querySelector("li:has(details[open]) .what").innerText.includes("mailer")`)
+	a.check("cart-1", "passing", "")
 }
 
 // greenMarks counts the marks in the colour of health, in the header and beside the headline.
