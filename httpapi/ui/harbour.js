@@ -1,7 +1,7 @@
 // The harbour: each host is a pier at the quay of its datacenter, each instance a ship moored at it. The picture is drawn from plain
 // arrays onto three layers: the ground, all ships, and the ships that are lit. Pointing at a ship draws only the last one again.
 import { h, part } from './dom.js';
-import { called, fleet, resting, unique, where, words } from './fleet.js';
+import { called, fleet, unique, where, words } from './fleet.js';
 import { clock, count, icon, link, placeOf } from './parts.js';
 import { says } from './health.js';
 import { plan, berths } from './plan.js';
@@ -77,9 +77,7 @@ function mount(box) {
   function describe() {
     const chosen = pinned ? { test: pinned, name: pinned.service, address: 'services/' + encodeURIComponent(pinned.service) } : box.state.chosen;
     if (!chosen) {
-      const legend = [['ok', 'healthy'], ['warn', 'warning, still answered'], ['out', 'out of DNS'], ...resting.map((s) => [s, s]), ['none', 'container not registered']]
-        .filter(([s]) => s === 'none' ? box.state.waiting.size : fleet.instances.some((i) => i.status === s));
-      caption.replaceChildren(...legend.map(([s, text]) => h('span', { class: 'state ' + s }, icon(s), text)), h('span', { class: 'state' }, h('i', { class: 'bollard' }), 'server'));
+      caption.replaceChildren(...legend(box.state.waiting.size > 0));
       return;
     }
     const list = fleet.instances.filter(chosen.test), out = list.filter((i) => i.status === 'out').length;
@@ -132,6 +130,22 @@ function mount(box) {
   new ResizeObserver(draw).observe(box);
   current = { light: (test) => { pointed = test; later(); } };
   return () => { describe(); draw(); };
+}
+
+const meanings = { ...words, warn: 'warning, still answered', out: 'out of DNS', none: 'container not registered' };
+
+/**
+ * Explains the markers that the picture has now.
+ * @param {boolean} hasUnregistered
+ */
+function legend(hasUnregistered) {
+  const entry = (marker, text) => h('span', { class: 'state' }, marker, text);
+  const isDrawn = (status) => status === 'none' ? hasUnregistered : fleet.instances.some((i) => i.status === status);
+  return [
+    ...Object.keys(meanings).filter(isDrawn).map((status) => entry(icon(status), meanings[status])),
+    fleet.hosts.some((host) => !host.alive) && entry(h('i', { class: 'broken-pier' }), 'host does not answer'),
+    entry(h('i', { class: 'bollard' }), 'server'),
+  ].filter(Boolean);
 }
 
 function drawGround(pen, { rows, piers, size }, c, font) {

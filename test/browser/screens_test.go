@@ -70,12 +70,20 @@ func fleet(t *testing.T) string {
 	run("shop-2", "-p", "8080", "-l", "SERVICE_8080_NAME=shop", "-l", "SERVICE_8080_CHECK_TCP=9", "-l", "SERVICE_8080_CHECK_INTERVAL=1s")
 	run("news", "--expose", "8080", "-l", "SERVICE_8O80_NAME=news")
 	a.service("cart", "cart-1", "warning", "slow")
+	a.service("cart", "cart-2", "warning", "slow")
+	a.service("cart", "cart-3", "critical", "503")
 	a.put("/v1/kv/shop/theme", "winter")
 	a.put("/v1/agent/service/maintenance/cart-1?enable=true&reason=new+disk&for=1h", nil)
 	dead.kill()
 	p := newPage(t, a.url, "")
 	p.says("app-2 does not answer")
 	p.says("Container news has a misspelt label")
+	for _, marker := range []string{
+		"healthy", "warning, still answered", "out of DNS", "drained", "lost with its host",
+		"host does not answer", "container not registered", "server",
+	} {
+		p.until(`[...document.querySelectorAll(".caption .state")].some((e) => e.innerText === ` + quote(marker) + `)`)
+	}
 	p.open("containers")
 	p.says("A label is misspelt")
 	return a.url
