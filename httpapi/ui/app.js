@@ -14,10 +14,10 @@ import { host, hosts } from './hosts.js';
 import { keys } from './keys.js';
 import { login } from './login.js';
 import { overview, verdict } from './overview.js';
-import { clock, head, link, names, state } from './parts.js';
+import { clock, head, link, names, state, withCommands } from './parts.js';
 import { countFor } from './problemlist.js';
 import { followProblems } from './problems.js';
-import { leaderless, onRights } from './rights.js';
+import { leaderless, onRights, takeHint } from './rights.js';
 import { service, services } from './services.js';
 
 const $ = (id) => document.getElementById(id), main = $('main'), root = document.documentElement;
@@ -44,6 +44,7 @@ function draw() {
   const closed = fleet.refused || (fleet.partial && !fleet.hosts.length && !(token.get() && parts[0] === 'keys'));
   const view = closed && parts[0] !== 'access' ? refused() : page?.screen(name, query) || missing(name || parts[0]);
   show(main, view.body, login.offerToStay && !closed && stayChoice('offer'));
+  show($('hint'), withCommands(takeHint()));
   const { status, short } = verdict();
   show($('verdict'), !closed && status && state(status, short));
   show($('nav'), pages.map((p) => navigation(p, parts[0])), h('button', { class: 'more', onclick: () => openSearch(pages, true) }, 'More', badge('cluster')));

@@ -59,12 +59,12 @@ function value(key) {
       dispatchEvent(new Event('kept'));
     };
     const save = button('Save this change', right, () => store(key, drafts.get(key)), 'button main');
-    save.disabled ||= !changed;
-    return h('div', { key }, copyable(key), h('textarea', { 'aria-label': 'Value of ' + key, spellcheck: 'false', value: changed ? draft.text : stored, oninput: typed }),
+    if (save) save.disabled ||= !changed;
+    return h('div', { key }, copyable(key), h('textarea', { 'aria-label': 'Value of ' + key, spellcheck: 'false', readonly: !save, value: changed ? draft.text : stored, oninput: typed }),
       changed && difference(stored, draft.text), changed && draft.index !== entry.ModifyIndex && h('p', { class: 'failed', role: 'alert' }, 'Somebody changed this key while you typed. Lines marked - are stored now, and saving removes them. ',
         h('button', { class: 'go', onclick: () => { draft.index = entry.ModifyIndex; dispatchEvent(new Event('kept')); } }, 'Keep my text')),
       h('div', { class: 'buttons' }, save, deleteButton),
-      h('p', {}, h('small', {}, 'Saved only if nobody else changed it in between.', entry.Session && ' It is locked by a session.')));
+      h('p', {}, h('small', {}, save && 'Saved only if nobody else changed it in between.', entry.Session && ' It is locked by a session.')));
   });
 }
 

@@ -107,8 +107,7 @@ function dismissButton(problem) {
     ? `service write ${problem.Service || ''}`
     : 'operator write';
   const element = button('Dismiss...', permission, confirm);
-  // A phone shows no tooltip, so the reason for a disabled button is written next to it.
-  return h('p', { class: 'dismiss' }, element, element.title && h('small', {}, element.title));
+  return element && h('p', { class: 'dismiss' }, element);
 }
 
 /** @param {Problem} problem */

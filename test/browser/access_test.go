@@ -2,6 +2,7 @@ package browser
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,7 +18,7 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// In a closed cluster the page asks for a token, shows what the token may read, and says of each action that it may not do which right is missing.
+// In a closed cluster the page asks for a token, shows what the token may read, and leaves out the actions that it may not do.
 func TestAccess(t *testing.T) {
 	t.Parallel()
 	const management, reader = "11111111-1111-1111-1111-111111111111", "22222222-2222-2222-2222-222222222222"
@@ -30,6 +31,7 @@ func TestAccess(t *testing.T) {
 		return err
 	})
 	a.service("shop", "shop-1", "passing", "")
+	a.put("/v1/kv/color", "blue")
 	a.put("/v1/acl/token", map[string]any{"SecretID": reader, "Description": "reader", "Policies": []any{map[string]string{"Name": "builtin/global-read-only"}}})
 
 	// Browsers drop requests when a container brings a new network, often several in a row.
@@ -41,20 +43,17 @@ func TestAccess(t *testing.T) {
 	p.fill("ACL token", reader)
 	p.clickAndLoad("Sign in")
 	p.says("1 of 1 instance on 1 host is healthy")
-	p.open("services/shop")
-	p.until(`[...document.querySelectorAll("main button")].some((b) => b.innerText === "Drain..." && b.disabled && b.title === "Your token lacks service:write for shop")`)
+	checkActions(p, "Read-only here: your token lacks ")
 	p.open("access")
 	p.says("Signed in with token reader")
 	p.clickAndLoad("Sign out")
 	p.fill("ACL token", management)
 	p.clickAndLoad("Sign in")
-	p.open("services/shop")
-	p.until(`[...document.querySelectorAll("main button")].some((b) => b.innerText === "Drain..." && !b.disabled)`)
+	checkActions(p, "")
 	testutil.Equal(t, value[bool](p, `location.href.includes("1111-") || document.cookie.includes("1111-") || JSON.stringify(localStorage).includes("1111-")`), false)
 
 	// A token for keys only is one, even if it sees no host. When it is deleted, the page says so.
 	a.put("/v1/acl/policy", map[string]any{"Name": "keys", "Rules": `key_prefix "" { policy = "read" }`})
-	a.put("/v1/kv/color", "blue")
 	var made struct{ AccessorID, SecretID string }
 	testutil.NoError(t, json.Unmarshal([]byte(a.put("/v1/acl/token", map[string]any{"Policies": []any{map[string]string{"Name": "keys"}}})), &made))
 	p.open("access")
@@ -80,14 +79,12 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 		testutil.NoError(t, err)
 		return strings.TrimSpace(string(out))
 	}
-	const drain = `[...document.querySelectorAll("main button")].find((b) => b.innerText === "Drain...")`
 	readOnly := url()
 	p.base = a.url
 	p.do(chromedp.Navigate(readOnly))
 	p.says("1 of 1 instance on 1 host is healthy")
 	testutil.Equal(t, value[bool](p, `navigation.entries().some((e) => e.url.includes("login"))`), false)
-	p.open("services/shop")
-	p.until(drain + `?.title.includes("read-only")`)
+	checkActions(p, "This login is read-only.")
 	p.open("access")
 	p.says("Signed in by berth ui until")
 	second := p.newTab("#/access")
@@ -99,6 +96,47 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	p.says("This login has expired or was used before")
 	value[string](p, "location.href = "+quote(url("-write")))
 	p.says("1 of 1 instance on 1 host is healthy")
-	p.open("services/shop")
-	p.until(drain + `?.disabled === false`)
+	checkActions(p, "")
+	checkManyActions(a, p)
+}
+
+// checkActions visits the screens that have actions. With a hint, each has that once and no
+// action. Without one, each has all of its actions.
+func checkActions(p *page, hint string) {
+	p.t.Helper()
+	const buttons = `[...document.querySelectorAll("main :is(button.button, button.act)")]`
+	for _, screen := range []struct{ address, content, actions string }{
+		{"services/shop", "shop-1", "Drain..., Remove..., Drain"},
+		{"hosts/dc1/host-1", "shop-1", "Drain"},
+		{"keys/color", "color", "New key..., Save this change, Delete..."},
+		{"access", "Policies", "New token..., Delete..."},
+	} {
+		p.show(screen.address)
+		p.says(screen.content)
+		want := screen.actions
+		if hint != "" {
+			want = ""
+			p.until(`document.body.innerText.split(` + quote(hint) + `).length === 2`)
+		}
+		p.until(`[...new Set(` + buttons + `.map((b) => b.innerText))].filter((name) => name !== "Sign out").join(", ") === ` + quote(want))
+		p.until(buttons + `.every((b) => !b.disabled || b.innerText === "Save this change")`) // nothing is typed yet
+		if screen.address == "keys/color" {
+			p.until(fmt.Sprint(`document.querySelector("textarea")?.readOnly === `, hint != ""))
+		}
+		if hint == "" {
+			p.until(`!/This login is read-only|token lacks/.test(document.body.innerText)`)
+		}
+	}
+}
+
+// checkManyActions needs more permissions for one screen than one request may ask about.
+func checkManyActions(a *agent, p *page) {
+	const services = 70
+	for n := range services {
+		a.put("/v1/agent/service/register", map[string]any{"Name": fmt.Sprint("many-", n)})
+	}
+	p.show("")
+	p.says(fmt.Sprintf("%d of %[1]d instances", services+1))
+	p.show("hosts/dc1/host-1")
+	p.until(fmt.Sprint(`document.querySelectorAll("button.act").length === `, services+1))
 }

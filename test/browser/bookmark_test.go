@@ -169,5 +169,6 @@ func checkBookmarksScreens(p *page, name string) {
 		p.pictures("login-" + screen)
 	}
 	p.show("services/shop")
-	p.until(`[...document.querySelectorAll("main button")].find((b) => b.innerText === "Drain...").disabled`)
+	p.says("Read-only here: your token lacks service:write for shop.")
+	testutil.Equal(p.t, value[bool](p, `document.querySelector("main").innerText.includes("Drain")`), false)
 }

@@ -48,8 +48,8 @@ func TestCrash_ShownUntilDismissed(t *testing.T) {
 	p.says("No instance is registered.")
 
 	other := signIn(reader)
-	other.says("Your token lacks service:write for pay")
-	testutil.Equal(t, value[bool](other, `document.querySelector(".dismiss button").disabled`), true)
+	other.says("your token lacks service:write for pay")
+	testutil.Equal(t, value[bool](other, `document.querySelector(".problems button") === null`), true)
 	other.picture("crash-reader")
 
 	p.show("")
