@@ -5,14 +5,14 @@ import { event, events } from './events.js';
 import { history } from './history.js';
 import { answerOf, clock, head, nothing } from './parts.js';
 
-const kinds = { all: () => true, health: (e) => ['passing', 'warning', 'critical', 'failover', 'failback'].includes(e.what), deploys: (e) => ['registered', 'changed', 'deregistered'].includes(e.what), 'by people': (e) => e.person || e.what === 'drained' };
+const kinds = { all: () => true, health: (e) => ['passing', 'warning', 'critical', 'failover', 'failback'].includes(e.what), deploys: (e) => ['registered', 'changed', 'deregistered'].includes(e.what), 'by people': (e) => e.token || e.what === 'drained' };
 const hour = 3600e3;
 const pageSize = 150; // entries; the user can ask for the older ones
 
 export function activity(_, query) {
   const chosen = kinds[query.get('kind')] ? query.get('kind') : 'all', q = query.get('q') || '';
   const change = (kind, text) => keep('activity', { kind: kind === 'all' ? '' : kind, q: text });
-  const matches = (e) => kinds[chosen](e) && `${e.service} ${e.name} ${e.cause} ${e.host} ${e.by}`.toLowerCase().includes(q.toLowerCase());
+  const matches = (e) => kinds[chosen](e) && `${e.service} ${e.name} ${e.cause} ${e.host} ${e.by} ${e.token}`.toLowerCase().includes(q.toLowerCase());
   return { title: 'Activity', body: [
     head('Activity', 'What changed, newest first. Servers keep the last 10,000 changes.'),
     h('div', { class: 'filter' }, h('input', { type: 'search', placeholder: 'Service, host or person', 'aria-label': 'Filter', value: q, oninput: (e) => change(chosen, e.target.value) }),

@@ -7,20 +7,34 @@ import { clock, icon, names, to } from './parts.js';
 
 /** @type {Record<string, {icon: string, ofInstance: string, ofHost?: string}>} */
 const kinds = {
-  registered: { icon: 'start', ofInstance: 'registered', ofHost: 'joined' },
+  registered: { icon: 'start', ofInstance: 'was registered', ofHost: 'joined' },
   changed: { icon: 'start', ofInstance: 'changed' },
-  deregistered: { icon: 'none', ofInstance: 'removed', ofHost: 'left the catalog' },
-  drained: { icon: 'drained', ofInstance: 'drained' },
-  returned: { icon: 'ok', ofInstance: 'back' },
-  passing: { icon: 'ok', ofInstance: 'healthy', ofHost: 'is healthy again' },
-  failover: { icon: 'degraded', ofInstance: 'fails over' },
-  failback: { icon: 'ok', ofInstance: 'is back' },
-  warning: { icon: 'warn', ofInstance: 'in warning' },
-  critical: { icon: 'out', ofInstance: 'out', ofHost: 'left DNS with its instances' },
+  deregistered: { icon: 'none', ofInstance: 'was removed' },
+  drained: { icon: 'drained', ofInstance: 'was drained' },
+  returned: { icon: 'ok', ofInstance: 'was put back' },
+  passing: { icon: 'ok', ofInstance: 'became healthy' },
+  failover: { icon: 'degraded', ofInstance: 'failed over' },
+  failback: { icon: 'ok', ofInstance: 'came back' },
+  warning: { icon: 'warn', ofInstance: 'got a warning' },
+  critical: { icon: 'out', ofInstance: 'became unhealthy', ofHost: 'left DNS with its instances' },
 };
 
 /** @param {Change} change */
-const iconOf = ({ what, status }) => status === 'drained' ? status : kinds[what]?.icon || 'none';
+function iconOf({ what, status }) {
+  if (status === 'drained' || what === 'returned') { // what is put back need not be healthy
+    return status || 'none';
+  }
+  return kinds[what]?.icon || 'none';
+}
+
+/** @param {Change} change */
+function verbOf({ what, status, service }) {
+  if (what === 'critical' && status === 'drained') { // a container that starts or stops has no fault
+    return 'left DNS';
+  }
+  const kind = kinds[what] || { ofInstance: what };
+  return service ? kind.ofInstance : kind.ofHost || kind.ofInstance;
+}
 
 const soon = 5 * 60e3;
 
@@ -37,8 +51,8 @@ export function events(list, most = Infinity) {
   /** @type {Map<string, Change[]>} */
   const open = new Map();
   for (const change of withoutRecoveries(list)) {
-    const { service, what, by, exit, cause } = change;
-    const name = JSON.stringify([service, what, iconOf(change), by, exit && cause]);
+    const { service, what, by, token, exit, cause } = change;
+    const name = JSON.stringify([service, what, iconOf(change), by, token, exit && cause]);
     const group = open.get(name);
     const mayJoin = change.service || change.what === 'registered';
     if (group && mayJoin && group[group.length - 1].at - change.at < soon) {
@@ -72,7 +86,7 @@ function withoutRecoveries(list) {
         failure.before.forEach((between) => hidden.add(between));
       }
       failures.set(instance, { at: change.at, before: [] });
-    } else if (!change.person && !change.exit && ['passing', 'warning'].includes(change.what)) {
+    } else if (!change.token && !change.exit && ['passing', 'warning'].includes(change.what)) {
       failure?.before.push(change);
     }
   }
@@ -86,27 +100,28 @@ function withoutRecoveries(list) {
 export function event(group) {
   const [newest] = group;
   const oldest = group[group.length - 1];
-  const kind = kinds[newest.what] || { ofInstance: newest.what };
   const hosts = unique(group.map(called));
   let subject = hosts.length === 1 ? to.host(newest) : names(hosts);
-  let text = kind.ofHost || kind.ofInstance;
+  let text = verbOf(newest);
   if (newest.service) {
-    const instances = unique(group.map((change) => change.name).reverse());
+    const instances = unique(group.map((change) => change.name).reverse())
+      .filter((name) => name !== newest.service);
     subject = to.service(newest.service);
-    text = `${names(instances.filter((name) => name !== newest.service))} ${kind.ofInstance}`;
+    text = `${names(instances)} ${instances.length > 1 ? text.replace(/^was /, 'were ') : text}`;
   }
-  if (group.length > 1) { // the entry stands at the time of its newest change
-    const since = `since ${clock(oldest.at, { seconds: true })}`;
-    const one = unique(group.map((change) => `${called(change)} ${change.name}`)).length === 1;
-    text += one ? ` ${group.length} times ${since}` : ` (${group.length} changes ${since})`;
+  const affected = unique(group.map((change) => `${called(change)} ${change.name}`)).length;
+  if (group.length > affected) { // the entry stands at the time of its newest change
+    const times = `${group.length} times${affected > 1 ? ' in all' : ''}`;
+    text += ` ${times} since ${clock(oldest.at, { seconds: true })}`;
   }
   if (newest.cause) { // that of a removed host is "with 3 instances"
     text += newest.service || newest.what !== 'deregistered' ? `: ${newest.cause}` : ` ${newest.cause}`;
   }
-  const origin = [newest.service && names(hosts, 2), newest.by && `by ${newest.by}`];
+  const origin = [newest.service && names(hosts, 2), newest.by];
+  const title = newest.token ? `Token ${newest.token}` : null;
   return h('li', { key: oldest.key },
     h('time', {}, clock(newest.at, { seconds: true })),
     icon(iconOf(newest)),
     h('span', {}, h('b', {}, subject), ` ${text}`),
-    h('small', {}, origin.filter(Boolean).join(', ')));
+    h('small', { title }, origin.filter(Boolean).join(', ')));
 }

@@ -16,14 +16,33 @@ import { brief } from './parts.js';
  * @property {string} name of the container, or else the instance's ID
  * @property {string} cause
  * @property {boolean} exit the cause says how a container ended
- * @property {string} by
- * @property {boolean} person
+ * @property {string} by who or what asked for the change, with its preposition
+ * @property {string} token the AccessorID of the token that asked, if any
  */
 
 /** @type {Record<string, string>} */
 const states = { passing: 'ok', warning: 'warn', critical: 'out', '': 'none' };
 /** @type {Record<string, string>} */
-const sources = { api: 'an API request', file: 'a configuration file' };
+const sources = { api: 'through the API', file: 'by a configuration file' };
+
+/** @type {[RegExp, string][]} what the history has about a container, and plain words for it */
+const containerWords = [
+  [/^(Docker: )?stopping, not healthy$/, 'container stopped while unhealthy'],
+  [/^(Docker: )?stopping$/, 'container stopped'],
+  [/^(Docker: )?(?=((re)?starting|paused|exited|was killed|could not be started)\b)/, 'container '],
+  [/^Docker: unhealthy/, 'HEALTHCHECK failed'],
+  [/^Docker: /, ''],
+];
+const otherWords = new Map([
+  ['Agent not live or unreachable', 'its agent does not answer'],
+  ['its time is over', 'the time was up'],
+]);
+
+/** @param {Record<string, string>} entry */
+function causeOf({ Text, Container }) {
+  const rule = Container && containerWords.find(([pattern]) => pattern.test(Text));
+  return brief(rule ? Text.replace(rule[0], rule[1]) : otherWords.get(Text) ?? Text);
+}
 
 /**
  * @param {Record<string, string>} entry of /v1/catalog/changes
@@ -37,6 +56,7 @@ function change(entry, dc) {
     && /^$|(^|: )(starting|stopping|exited$)\b/.test(entry.Text);
   const exit = /\bexit(ed with)? code \d/.test(entry.Text);
   const needsCause = exit || (what !== 'passing' && what !== 'registered');
+  const asker = entry.ByName?.replace(/^Commands of (?=root on )/, '');
   return {
     key: `${entry.Number} ${dc}`,
     at: Date.parse(entry.Time),
@@ -47,11 +67,10 @@ function change(entry, dc) {
     dc,
     id: entry.ServiceID,
     name: entry.ContainerName || entry.Container || entry.ServiceID,
-    cause: needsCause ? brief(entry.Text) : '',
+    cause: needsCause ? causeOf(entry) : '',
     exit,
-    by: entry.ByName?.replace(/^Commands of (?=root on )/, '') ||
-      (entry.By ? `token ${entry.By.slice(0, 8)}` : sources[entry.Cause] || ''),
-    person: Boolean(entry.By),
+    by: asker ? `by ${asker}` : sources[entry.By ? 'api' : entry.Cause] || '',
+    token: entry.By || '',
   };
 }
 

@@ -58,7 +58,7 @@ func TestContainers_LabelsWorkWhenPasted(t *testing.T) {
 			.flatMap((row) => [...row.querySelectorAll("code")].map((label) => label.innerText))`), c.labels)
 	}
 	for screen, text := range map[string]string{
-		"containers": "odd-app-1", "hosts/dc1/host-1": "4 containers not registered", "services/docs": markup, "activity": "wiki_1 registered",
+		"containers": "odd-app-1", "hosts/dc1/host-1": "4 containers not registered", "services/docs": markup, "activity": "wiki_1 was registered",
 	} {
 		p.show(screen)
 		p.says(text)

@@ -35,6 +35,11 @@ func TestLive_Container(t *testing.T) {
 
 	engine.Docker("stop", id)
 	t.Logf("a container that stops: gone after %v", p.says("Nothing here is called"))
+	p.show("activity")
+	p.says("shop-1 became unhealthy")
+	p.says("shop-1 was drained")
+	p.says("shop-1 was put back")
+	p.says("shop-1 was removed: container ")
 	testutil.Equal(t, value[bool](p, `window.loadedOnce`), true)
 }
 
@@ -84,15 +89,15 @@ func TestActivity_OneEntryForRepeatedFailures(t *testing.T) {
 	}
 	a.check("shop-1", "passing", "")
 	p := newPage(t, a.url, "activity")
-	p.says("shop-1 out 3 times since")
-	p.says("shop-1 healthy 2 times since") // before and after
+	p.says("shop-1 became unhealthy 3 times since")
+	p.says("shop-1 became healthy 2 times since") // before and after
 
 	for _, id := range []string{"cart-1", "cart-2", "cart-1", "cart-2"} { // two replicas, deployed twice
 		a.service("cart", id, "passing", "")
 		a.check(id, "critical", "") // as a container does when it stops
 		a.put("/v1/agent/service/deregister/"+id, nil)
 	}
-	p.says("cart-1 and cart-2 registered (4 changes since")
+	p.says("cart-1 and cart-2 were registered 4 times in all since")
 }
 
 func TestActivity_ShowsFailoverAndReturn(t *testing.T) {
@@ -100,8 +105,8 @@ func TestActivity_ShowsFailoverAndReturn(t *testing.T) {
 	dc1, _ := federate(t)
 	p := newPage(t, dc1.url, "activity?kind=health")
 	dc1.put("/v1/agent/service/deregister/web-1", nil)
-	p.says("web fails over: no local instance is healthy, so DNS tries dc2")
+	p.says("web failed over: no local instance is healthy, so DNS tries dc2")
 	dc1.service("web", "web-1", "passing", "")
-	p.says("web is back: a local instance is healthy, so DNS no longer tries dc2")
+	p.says("web came back: a local instance is healthy, so DNS no longer tries dc2")
 	p.picture("activity-failover")
 }

@@ -1,8 +1,10 @@
 package browser
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -133,35 +135,51 @@ func TestMeaning_CountsNameTheirDatacenter(t *testing.T) {
 	p.says("1 healthy instance will be left in dc1")
 }
 
-// Entries have seconds, and no exit code is folded into another entry or hidden between two failures.
-func TestMeaning_HistoryHasSecondsAndExitCodes(t *testing.T) {
+// Entries have seconds and plain words, and no exit code is folded into another entry or hidden between two failures.
+func TestMeaning_HistoryEntries(t *testing.T) {
 	t.Parallel()
 	a := startServer(t, "host-1", "")
 	start := time.Now().Add(-time.Minute)
-	changes := "["
-	for i, c := range []struct{ kind, status, text string }{
-		{"health", "critical", "connection refused"},
-		{"deregistered", "", "was killed for lack of memory (OOM), exit code 137"},
-		{"registered", "passing", ""},
-		{"deregistered", "", "exited with code 1"},
-		{"health", "critical", "connection refused"},
-	} {
-		changes += fmt.Sprintf(`{"Number": %d, "Time": %q, "Kind": %q, "Status": %q, "Text": %q,
-			"Node": "host-1", "Service": "pay", "ServiceID": "pay-1"},`,
-			9-i, start.Add(-time.Duration(i)*time.Second).Format(time.RFC3339), c.kind, c.status, c.text)
+	const accessor = "98ecce01-0000-0000-0000-000000000000"
+	entries := []struct{ container, kind, status, text, by, want string }{
+		{"pay-1", "health", "critical", "connection refused", "", "pay-1 became unhealthy 2 times since"},
+		{"pay-1", "deregistered", "", "was killed for lack of memory (OOM), exit code 137", "",
+			"pay-1 was removed: container was killed for lack of memory (OOM), exit code 137\n"},
+		{"pay-1", "registered", "passing", "", "", "pay-1 was registered\n"},
+		{"pay-1", "deregistered", "", "exited with code 1", "", "pay-1 was removed: container exited with code 1\n"},
+		{"pay-1", "health", "critical", "connection refused", "", start.Format("15:04:05")},
+		{"blog-2", "deregistered", "", "Docker: stopping", "", "blog-1 and blog-2 were removed: container stopped\n"},
+		{"blog-1", "deregistered", "", "Docker: stopping", "", ""},
+		{"blog-1", "health", "critical", "Docker: stopping", "", "blog-1 left DNS: container stopped\n"},
+		{"db-1", "health", "critical", "Docker: paused", "", "db-1 became unhealthy: container paused\n"},
+		{"wiki-1", "health", "critical", "Docker: unhealthy: 503", "", "wiki-1 became unhealthy: HEALTHCHECK failed: 503\n"},
+		{"cart-1", "health", "warning", "slow", "", "cart-1 got a warning: slow\n"},
+		{"cart-1", "returned", "passing", "its time is over", "", "cart-1 was put back: the time was up\n"},
+		{"cart-1", "drained", "maintenance", "new disk", accessor, "cart-1 was drained: new disk\nhost-1, through the API"},
+		{"", "health", "critical", "Agent not live or unreachable", "",
+			"host-1 left DNS with its instances: its agent does not answer"},
+		{"", "deregistered", "", "with 2 instances", "", "host-1 was removed with 2 instances"},
+	}
+	var changes []map[string]any
+	for i, e := range entries {
+		service, _, _ := strings.Cut(e.container, "-")
+		changes = append(changes, map[string]any{
+			"Number": len(entries) - i, "Time": start.Add(-time.Duration(i) * time.Second), "Kind": e.kind,
+			"Status": e.status, "Text": e.text, "By": e.by,
+			"Node": "host-1", "Service": service, "ServiceID": e.container, "Container": e.container,
+		})
 	}
 	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Path != "/v1/catalog/changes" {
-			return false
-		}
-		fmt.Fprint(w, changes[:len(changes)-1], "]")
-		return true
+		return r.URL.Path == "/v1/catalog/changes" && json.NewEncoder(w).Encode(changes) == nil
 	}), "activity")
-	p.says("pay-1 out")
+	for _, e := range entries {
+		p.says(e.want)
+	}
 	p.picture("history")
-	p.says("pay-1 removed: was killed for lack of memory (OOM), exit code 137")
-	p.says("pay-1 removed: exited with code 1\n")
-	p.says(start.Format("15:04:05"))
+
+	p.fill("Filter", accessor[:8]) // as `berth history` names the token
+	p.until(`document.querySelectorAll(".events time").length === 1`)
+	p.says("cart-1 was drained")
 }
 
 // Containers with the same reason and different titles each get their own headline and remedy.
