@@ -77,7 +77,7 @@ function announce(text) {
 
 function connection() {
   const lost = fleet.lost, stuck = !lost && leaderless(), gone = [...fleet.silent.keys()];
-  $('live').textContent = lost ? 'Not connected' : fleet.agent ? `Live, ${fleet.agent}` : 'Live';
+  $('live').querySelector('span').textContent = lost ? 'Not connected' : fleet.agent ? `Live, ${fleet.agent}` : 'Live';
   $('offline').hidden = !lost && !stuck && !gone.length;
   $('offline').textContent = lost ? `No answer from this agent since ${clock(lost)}. You see what it said last. Trying again.`
     : stuck ? 'Nothing can be changed now: the servers have no leader. Names are still answered.' : `No answer from ${names(gone)}. You see what was said last.`;
