@@ -12,7 +12,7 @@ import { button } from './rights.js';
 const containerKinds = ['misspelt-label', 'ignored-label', 'unregistered'];
 const clusterKinds = [
   'cluster', 'no-leader', 'no-failure-tolerance', 'stale-replica', 'diverged', 'mixed-versions',
-  'backup-failed', 'history-set-aside',
+  'backup-failed', 'history-set-aside', 'no-vote',
 ];
 
 /**

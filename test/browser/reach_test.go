@@ -38,12 +38,14 @@ func TestReach_GatewayURLComesFirst(t *testing.T) {
 	t.Parallel()
 	engine := dockertest.Start(t)
 	a := startServer(t, "host-1", engine.Host())
-	for range 2 {
+	for _, project := range []string{"blue", "green"} {
 		engine.Docker("run", "-d", "-p", "8080", "-l", "SERVICE_8080_NAME=shop", "-l", "SERVICE_8080_TAGS=gateway",
+			"-l", "com.docker.compose.project="+project, "-l", "com.docker.compose.service=app",
 			"-l", "traefik.enable=true", dockertest.Image, "8080")
 	}
 	p := newPage(t, a.url, "services/shop")
 	p.says("2 instances, all healthy")
+	p.says("The instances of shop are of different Compose projects, blue and green")
 	const first = `document.querySelector(".reach p")?.innerText`
 	p.until(first + `?.includes("gateway")`)
 	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll("main h2")].map((e) => e.innerText)`),
