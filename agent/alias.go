@@ -16,17 +16,17 @@ func isLocalAlias(node string, def *berth.CheckDefinition) bool {
 // concerns all of them.
 func (h *host) refreshAliases(serviceID string) {
 	if serviceID != "" {
-		h.follow(h.aliases[serviceID])
+		h.follow(h.aliases.get(serviceID))
 		return
 	}
-	for _, aliases := range h.aliases {
+	for _, aliases := range h.aliases.idMap {
 		h.follow(aliases)
 	}
 }
 
 func (h *host) follow(aliases idSet) {
 	for id := range aliases {
-		h.checks[id].followLocal()
+		h.checks.get(id).followLocal()
 	}
 }
 
@@ -34,14 +34,14 @@ func (h *host) follow(aliases idSet) {
 func (c *localCheck) followLocal() {
 	h, target := c.host, c.def.AliasService
 	var checks []*berth.Check
-	for _, set := range []idSet{h.byService[target], h.byService[""]} {
+	for _, set := range []idSet{h.byService.get(target), h.byService.get("")} {
 		for id := range set {
 			if id != c.id {
-				checks = append(checks, h.checks[id].row)
+				checks = append(checks, h.checks.get(id).row)
 			}
 		}
 	}
-	svc := h.services[target]
+	svc := h.services.get(target)
 	found := target == "" || (svc != nil && !svc.hidden)
 	r := check.AliasOf(checks, target, h.cfg.Node, found)
 	c.setResult(r.Status, r.Output)

@@ -51,7 +51,7 @@ func (c *localCheck) stop() {
 }
 
 // isCurrent is false after the check was removed or replaced. Timers and runs may still call it then.
-func (c *localCheck) isCurrent() bool { return !c.host.closed && c.host.checks[c.id] == c }
+func (c *localCheck) isCurrent() bool { return !c.host.closed && c.host.checks.get(c.id) == c }
 
 // checkRow is the row of a check that has no result yet.
 func checkRow(node string, def *berth.CheckDefinition, svc *localService) *berth.Check {
@@ -154,7 +154,7 @@ func (c *localCheck) start(old *localCheck) {
 
 // acceptName returns the name of AcceptStatus in the place where the user has defined the check.
 func (c *localCheck) acceptName() string {
-	svc := c.host.services[c.def.ServiceID]
+	svc := c.host.services.get(c.def.ServiceID)
 	ofRegistrator := svc != nil && svc.row.Meta[apitypes.MetaRegistrator] != ""
 	number, ofService := strings.CutPrefix(c.id, "service:"+c.def.ServiceID) // The second check has ":2".
 	switch {
@@ -273,10 +273,10 @@ func (h *host) writeOutputs() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.laterOutputs = nil
-	for id, c := range h.checks {
+	for _, c := range h.checks {
 		if c.outputWaits {
 			c.outputWaits = false
-			h.dirty.putCheck(id)
+			h.dirty.putCheck(c.id)
 		}
 	}
 	signal.Wake(h.wake)
@@ -321,7 +321,7 @@ func (c *localCheck) startRemoval() {
 func (c *localCheck) removeService() {
 	h, id := c.host, c.def.ServiceID
 	h.mu.Lock()
-	svc := h.services[id]
+	svc := h.services.get(id)
 	if !c.isCurrent() || c.row.Status != berth.StatusCritical || svc == nil || svc.hidden {
 		h.mu.Unlock()
 		return

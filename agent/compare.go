@@ -28,10 +28,10 @@ func (s *syncer) compare(remote *berth.NodeServices) {
 // compareServices returns the IDs of remote services that this host does not have but that stay in the catalog.
 func (s *syncer) compareServices(d *dirtySet, remote []*berth.ServiceInstance) (awaited idSet) {
 	awaited = idSet{}
-	inCatalog := make(map[string]*berth.ServiceInstance, len(remote))
+	inCatalog := make(idMap[*berth.ServiceInstance], len(remote))
 	for _, r := range remote {
-		inCatalog[r.ID] = r
-		svc := s.host.services[r.ID]
+		inCatalog.set(r.ID, r)
+		svc := s.host.services.get(r.ID)
 		switch {
 		case svc != nil && !svc.hidden:
 		case svc == nil && (strings.EqualFold(r.ID, berth.ConsulServiceID) || s.host.isAwaited(r)):
@@ -46,10 +46,10 @@ func (s *syncer) compareServices(d *dirtySet, remote []*berth.ServiceInstance) (
 		}
 		r := inCatalog[id]
 		if svc.row.EnableTagOverride {
-			s.host.compareTags(id, svc, r)
+			s.host.compareTags(svc.row.ID, svc, r)
 		}
 		if r == nil || !sameService(svc.row, r) {
-			d.putService(id)
+			d.putService(svc.row.ID)
 		}
 	}
 	s.host.trimSentTags(inCatalog)
@@ -77,10 +77,10 @@ func (h *host) awaits(name string) bool {
 
 // compareChecks leaves the checks of awaited services in the catalog.
 func (s *syncer) compareChecks(d *dirtySet, remote []*berth.Check, awaited idSet) {
-	inCatalog := make(map[string]*berth.Check, len(remote))
+	inCatalog := make(idMap[*berth.Check], len(remote))
 	for _, r := range remote {
-		inCatalog[r.CheckID] = r
-		if c := s.host.checks[r.CheckID]; c != nil && s.host.isPublished(c) {
+		inCatalog.set(r.CheckID, r)
+		if c := s.host.checks.get(r.CheckID); c != nil && s.host.isPublished(c) {
 			continue
 		}
 		_, stays := awaited[r.ServiceID]
@@ -96,7 +96,7 @@ func (s *syncer) compareChecks(d *dirtySet, remote []*berth.Check, awaited idSet
 		r := inCatalog[id]
 		switch {
 		case r == nil || !sameCheck(c.row, r):
-			d.putCheck(id)
+			d.putCheck(c.id)
 		case c.row.Output != r.Output:
 			c.writeOutput(d)
 		}

@@ -130,6 +130,7 @@ func (f *fakeCatalog) apply(op berth.CatalogOp) error {
 		if c.ServiceID != "" && f.services[c.ServiceID] == nil {
 			return fmt.Errorf("Unknown service ID '%s' for check ID '%s'", c.ServiceID, c.CheckID)
 		}
+		deleteAnyCase(f.checks, c.CheckID)
 		f.checks[c.CheckID] = c
 	}
 	return nil
@@ -139,24 +140,41 @@ func (f *fakeCatalog) putService(s *berth.ServiceInstance) {
 	row := *s
 	f.index++
 	row.ModifyIndex = f.index
+	deleteAnyCase(f.services, s.ID)
 	f.services[s.ID] = &row
 }
+
+// spelt returns the key under which the catalog, which ignores case, has an ID.
+func spelt[T any](rows map[string]T, id string) string {
+	if _, exact := rows[id]; exact {
+		return id
+	}
+	lower := strings.ToLower(id)
+	for key := range rows {
+		if strings.ToLower(key) == lower {
+			return key
+		}
+	}
+	return id
+}
+
+func deleteAnyCase[T any](rows map[string]T, id string) { delete(rows, spelt(rows, id)) }
 
 func (f *fakeCatalog) deregister(d *berth.Deregistration) {
 	switch {
 	case d.ServiceID != "":
-		s := f.services[d.ServiceID]
+		s := f.services[spelt(f.services, d.ServiceID)]
 		if s == nil || (d.Owner != "" && s.Meta[berth.MetaOwner] != d.Owner) {
 			return
 		}
-		delete(f.services, d.ServiceID)
+		delete(f.services, s.ID)
 		for id, c := range f.checks {
-			if c.ServiceID == d.ServiceID {
+			if c.ServiceID == s.ID {
 				delete(f.checks, id)
 			}
 		}
 	case d.CheckID != "":
-		delete(f.checks, d.CheckID)
+		deleteAnyCase(f.checks, d.CheckID)
 	default:
 		f.node = nil
 		clear(f.services)

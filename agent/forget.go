@@ -30,14 +30,14 @@ func (h *host) forget(d *berth.Deregistration) error {
 	if d.ServiceID == "" {
 		return h.deregisterCheck(d.CheckID)
 	}
-	if svc := h.services[d.ServiceID]; svc != nil && d.Owner != "" && d.Owner != svc.want.owner() {
+	if svc := h.services.get(d.ServiceID); svc != nil && d.Owner != "" && d.Owner != svc.want.owner() {
 		return berth.ErrUnknownService
 	}
 	return h.deregisterService(d.ServiceID)
 }
 
 func (h *host) deregisterService(id string) error {
-	if h.services[id] == nil {
+	if h.services.get(id) == nil && !h.source(berth.SourceAPI).respelt.get(keyService+id) {
 		return berth.ErrUnknownService
 	}
 	h.dropService(id)
@@ -45,7 +45,7 @@ func (h *host) deregisterService(id string) error {
 }
 
 func (h *host) deregisterCheck(id string) error {
-	if h.checks[id] == nil {
+	if h.checks.get(id) == nil && !h.source(berth.SourceAPI).respelt.get(keyCheck+id) {
 		return berth.ErrUnknownCheck
 	}
 	h.dropCheck(id)
@@ -55,10 +55,10 @@ func (h *host) deregisterCheck(id string) error {
 // dropService removes a service. What the API registered is deleted; what docker or config wants under the same ID is
 // then registered in its place. Otherwise the service is dropped from all sources.
 func (h *host) dropService(id string) {
-	if api := h.source(berth.SourceAPI); api.services[id] != nil {
-		api.deleteService(id)
+	if api := h.source(berth.SourceAPI); api.services.get(id) != nil {
+		api.deleteService(api.services.get(id))
 		checks := idSet{}
-		for cid := range api.byService[id] {
+		for cid := range api.byService.get(id) {
 			checks.add(cid)
 			api.deleteCheck(cid)
 		}
@@ -67,8 +67,8 @@ func (h *host) dropService(id string) {
 		return
 	}
 	for _, s := range h.sources {
-		if w := s.services[id]; w != nil {
-			s.drop(keyService+id, w.owner())
+		if w := s.services.get(id); w != nil {
+			s.drop(keyService+w.def.ID, w.owner())
 		}
 	}
 	h.refreshService(id)
@@ -77,13 +77,13 @@ func (h *host) dropService(id string) {
 // dropCheck removes a check from all sources.
 func (h *host) dropCheck(id string) {
 	for _, s := range h.sources {
-		w := s.checks[id]
+		w := s.checks.get(id)
 		switch {
 		case w == nil:
 		case s.name == berth.SourceAPI || s.name == sourceMaintenance:
 			s.deleteCheck(id)
 		default:
-			s.drop(keyCheck+id, ownerOf(h.services[w.def.ServiceID]))
+			s.drop(keyCheck+w.def.ID, ownerOf(h.services.get(w.def.ServiceID)))
 		}
 	}
 	h.refreshCheck(id)
@@ -116,7 +116,10 @@ func (s *source) undrop(key string) bool {
 func (h *host) undropService(id string, changedChecks idSet) {
 	for _, s := range h.sources {
 		s.undrop(keyService + id)
-		for cid := range s.byService[id] {
+		if w := s.services.get(id); w != nil {
+			s.undrop(keyService + w.def.ID)
+		}
+		for cid := range s.byService.get(id) {
 			if s.undrop(keyCheck + cid) {
 				changedChecks.add(cid)
 			}
@@ -131,14 +134,14 @@ func (s *source) allowAgain(changed, changedChecks idSet, early bool) {
 		now, exists := "", false
 		id, isService := strings.CutPrefix(key, keyService)
 		if isService {
-			if w := s.services[id]; w != nil {
+			if w := s.services.get(id); w != nil {
 				now, exists = w.owner(), true
 			}
 		} else {
 			id = strings.TrimPrefix(key, keyCheck)
-			if w := s.checks[id]; w != nil {
+			if w := s.checks.get(id); w != nil {
 				exists = true
-				if svc := s.services[w.def.ServiceID]; svc != nil {
+				if svc := s.services.get(w.def.ServiceID); svc != nil {
 					now = svc.owner()
 				}
 			}
@@ -176,9 +179,9 @@ func (a *Agent) RemoveForgotten(entries []berth.Forgotten) {
 }
 
 func (h *host) removeForgotten(f berth.Forgotten) bool {
-	svc, c := h.services[f.ServiceID], h.checks[f.CheckID] // f has one of the two IDs
+	svc, c := h.services.get(f.ServiceID), h.checks.get(f.CheckID) // f has one of the two IDs
 	if c != nil {
-		svc = h.services[c.def.ServiceID]
+		svc = h.services.get(c.def.ServiceID)
 	}
 	switch docker := h.source(berth.SourceDocker); {
 	case svc == nil && c == nil && (f.Owner == "" || docker.replaced):

@@ -13,6 +13,7 @@ import (
 	"berth/internal/flap"
 	"berth/internal/limits/overload"
 	"berth/internal/signal"
+	"berth/internal/text/servicename"
 )
 
 // host holds the services and checks of this host: what the sources want, and what counts of that.
@@ -50,14 +51,12 @@ type desired struct {
 
 // effective is what counts of that, after conflicts between sources are resolved.
 type effective struct {
-	services  map[string]*localService // by service ID
-	checks    map[string]*localCheck   // by check ID
-	byService idIndex                  // service ID -> its check IDs; "": those of the node
-	aliases   idIndex                  // service ID -> IDs of the alias checks that follow it; "": this node
+	services  idMap[*localService] // by service ID
+	checks    idMap[*localCheck]   // by check ID
+	byService idIndex              // service ID -> its check IDs; "": those of the node
+	aliases   idIndex              // service ID -> IDs of the alias checks that follow it; "": this node
 
-	servicesByName      idIndex
-	servicesByCatalogID idIndex
-	checksByCatalogID   idIndex
+	servicesByName idIndex
 
 	withHosts    idSet                        // the services whose definitions have Hosts
 	hostsChanged bool                         // one of those has changed since reviewHosts
@@ -66,9 +65,8 @@ type effective struct {
 
 func newEffective() effective {
 	return effective{
-		services: map[string]*localService{}, checks: map[string]*localCheck{},
-		byService: idIndex{}, aliases: idIndex{},
-		servicesByName: idIndex{}, servicesByCatalogID: idIndex{}, checksByCatalogID: idIndex{},
+		services: idMap[*localService]{}, checks: idMap[*localCheck]{},
+		byService: newIndex(), aliases: newIndex(), servicesByName: newIndex(),
 		withHosts: idSet{}, grants: map[string]map[string]string{},
 	}
 }
@@ -121,10 +119,10 @@ func newHost(cfg Config) *host {
 // close stops the timers of all checks and makes later calls fail.
 func (h *host) close() {
 	h.mu.Lock()
-	for id, c := range h.checks {
+	for _, c := range h.checks {
 		c.stop()
 		if c.expiry != nil || c.removal != nil { // the clock may have been stepped since their dates were saved
-			h.saveStatus(id)
+			h.saveStatus(c.id)
 		}
 	}
 	h.saveStatuses()
@@ -140,7 +138,7 @@ func (h *host) close() {
 // winner is the definition that counts for a service ID; nil: none does. h.mu is held, as in all methods below.
 func (h *host) winner(id string) (*source, *wantedService) {
 	for _, s := range h.sources {
-		if w := s.services[id]; w != nil && !s.isDropped(keyService+id, w.owner()) {
+		if w := s.services.get(id); w != nil && !s.isDropped(keyService+w.def.ID, w.owner()) {
 			return s, w
 		}
 	}
@@ -150,19 +148,19 @@ func (h *host) winner(id string) (*source, *wantedService) {
 // winnerCheck is the definition that counts for a check ID.
 func (h *host) winnerCheck(id string) (*source, *wantedCheck) {
 	for _, s := range h.sources {
-		w := s.checks[id]
+		w := s.checks.get(id)
 		if w == nil {
 			continue
 		}
-		svc := h.services[w.def.ServiceID]
+		svc := h.services.get(w.def.ServiceID)
 		if w.def.ServiceID != "" && (svc == nil || w.bundled && svc.src != s) {
 			continue
 		}
-		if s.isDropped(keyCheck+id, ownerOf(svc)) {
+		if s.isDropped(keyCheck+w.def.ID, ownerOf(svc)) {
 			continue
 		}
 		if svc != nil {
-			w = aimAt(w, svc.want.def, h.cfg.Address)
+			w = aimAt(w.speltFor(svc.row.ID), svc.want.def, h.cfg.Address)
 		}
 		return s, w
 	}
@@ -185,18 +183,18 @@ func (h *host) refreshServices(ids idSet) {
 
 func (h *host) refreshService(id string) {
 	s, w := h.winner(id)
-	old := h.services[id]
+	old := h.services.get(id)
 	switch {
 	case w == nil && old != nil:
-		h.removeService(id, old)
+		h.removeService(old.row.ID, old)
 	case w != nil && (old == nil || old.want != w || old.src != s):
-		h.putService(id, old, &localService{src: s, want: w, row: h.grantedRow(w)})
+		h.putService(w.def.ID, old, &localService{src: s, want: w, row: h.grantedRow(w)})
 	}
 	h.warnConflict(id, s)
 	checks := idSet{}
-	maps.Copy(checks, h.byService[id])
+	maps.Copy(checks, h.byService.get(id))
 	for _, src := range h.sources {
-		maps.Copy(checks, src.byService[id])
+		maps.Copy(checks, src.byService.get(id))
 	}
 	h.refreshChecks(checks)
 }
@@ -230,7 +228,7 @@ func (h *host) putService(id string, old, svc *localService) {
 // was over while it was stopped.
 func (h *host) endOldMaintenance(id string, svc *localService) {
 	s, cid := h.source(sourceMaintenance), berth.ServiceMaintenancePrefix+id
-	if w := s.checks[cid]; w != nil && w.def.Container != "" &&
+	if w := s.checks.get(cid); w != nil && w.def.Container != "" &&
 		(w.def.Container != svc.row.Meta[berth.MetaContainer] || w.def.Until != 0 && h.timeLeft(w) <= 0) {
 		s.deleteCheck(cid)
 		signal.Wake(h.flush)
@@ -252,8 +250,8 @@ func (h *host) because(entry string, s *source) {
 // writeService has the next round write a service with all its checks.
 func (h *host) writeService(id string) {
 	h.dirty.putService(id)
-	h.because(keyService+id, h.services[id].src)
-	for cid := range h.byService[id] {
+	h.because(keyService+id, h.services.get(id).src)
+	for cid := range h.byService.get(id) {
 		h.dirty.putCheck(cid)
 	}
 }
@@ -267,8 +265,8 @@ func (h *host) removeService(id string, old *localService) {
 	h.because(keyService+id, old.src)
 	for _, name := range []string{berth.SourceAPI, sourceMaintenance} {
 		s := h.source(name)
-		for cid := range s.byService[id] {
-			if s.checks[cid].def.Container == "" {
+		for cid := range s.byService.get(id) {
+			if s.checks.get(cid).def.Container == "" {
 				s.deleteCheck(cid)
 			} else {
 				h.park(id)
@@ -283,11 +281,11 @@ func (h *host) removeService(id string, old *localService) {
 func (h *host) warnConflict(id string, winner *source) {
 	var loser string
 	for _, s := range h.sources {
-		if s != winner && winner != nil && s.services[id] != nil {
+		if s != winner && winner != nil && s.services.get(id) != nil {
 			loser = s.name
 		}
 	}
-	if h.logged.isNew("conflict:"+id, loser) {
+	if h.logged.isNew("conflict:"+servicename.Fold(id), loser) {
 		h.log.Warn("two sources want the same service ID; give one of them another ID",
 			"id", id, "registered", winner.name, "ignored", loser)
 	}
@@ -302,28 +300,28 @@ func (h *host) refreshChecks(ids idSet) {
 
 func (h *host) refreshCheck(id string) {
 	s, w := h.winnerCheck(id)
-	old := h.checks[id]
+	old := h.checks.get(id)
 	switch {
 	case w == nil && old == nil:
 		return
 	case w == nil:
-		h.removeCheck(id, old)
+		h.removeCheck(old.id, old)
 		return
 	case old == nil:
-		h.putCheck(id, s, w, nil)
+		h.putCheck(w.def.ID, s, w, nil)
 		return
 	}
-	svc := h.services[w.def.ServiceID]
+	svc := h.services.get(w.def.ServiceID)
 	sameOwner := old.owner == ownerOf(svc) && old.src == s
 	switch {
 	case sameOwner && onlyResultDiffers(old.def, w.def):
 		old.def = w.def
 		old.reportPassive(w.def.Status, w.def.Output)
 	case !sameOwner || !reflect.DeepEqual(old.def, w.def):
-		h.putCheck(id, s, w, old)
+		h.putCheck(w.def.ID, s, w, old)
 	case svc != nil && (old.row.ServiceName != svc.row.Name || !slices.Equal(old.row.ServiceTags, svc.row.Tags)):
 		old.setService(svc.row)
-		h.dirty.putCheck(id)
+		h.dirty.putCheck(old.id)
 		h.notifyAndSync()
 	}
 }
@@ -340,7 +338,7 @@ func onlyResultDiffers(old, now *berth.CheckDefinition) bool {
 
 // putCheck makes w the effective check and starts it. When old belongs to the same owner, the check keeps its status.
 func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
-	svc := h.services[w.def.ServiceID]
+	svc := h.services.get(w.def.ServiceID)
 	c := &localCheck{host: h, id: id, src: s, def: w.def, owner: ownerOf(svc), row: checkRow(h.cfg.Node, w.def, svc)}
 	c.counters, c.endsAt = check.NewHysteresis(w.def), w.end
 	var same *localCheck // old, unless that belonged to another owner
@@ -358,6 +356,10 @@ func (h *host) putCheck(id string, s *source, w *wantedCheck, old *localCheck) {
 		h.saveStatus(id) // after a restart, the definition lacks the status with which it took its ID over
 	} else if old == nil && c.worked && isScheduled(w.def) {
 		h.saveStatus(id) // with this boot, even if no result ever changes it
+	}
+	if old != nil && old.id != id { // the saved status moves to the new spelling
+		h.saveStatus(old.id)
+		h.saveStatus(id)
 	}
 	if old == nil || !sameCheck(old.row, c.row) {
 		h.dirty.putCheck(id)
@@ -390,12 +392,12 @@ func (h *host) hide(id string, svc *localService) {
 
 // unhide registers a hidden service again, when no critical check keeps it out of the catalog any more.
 func (h *host) unhide(id string) {
-	svc := h.services[id]
+	svc := h.services.get(id)
 	if svc == nil || !svc.hidden {
 		return
 	}
-	for cid := range h.byService[id] {
-		c := h.checks[cid]
+	for cid := range h.byService.get(id) {
+		c := h.checks.get(cid)
 		if c.def.DeregisterCriticalServiceAfter > 0 && c.row.Status == berth.StatusCritical {
 			return
 		}
@@ -408,6 +410,6 @@ func (h *host) unhide(id string) {
 
 // isPublished tells whether the catalog may have a check: its service must not be hidden.
 func (h *host) isPublished(c *localCheck) bool {
-	svc := h.services[c.def.ServiceID]
+	svc := h.services.get(c.def.ServiceID)
 	return c.def.ServiceID == "" || (svc != nil && !svc.hidden)
 }

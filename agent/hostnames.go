@@ -25,7 +25,7 @@ func (a *Agent) ServicesWithHosts() []berth.ServiceDefinition {
 	defer h.mu.Unlock()
 	var defs []berth.ServiceDefinition
 	for id := range h.withHosts {
-		def := h.services[id].want.def
+		def := h.services.get(id).want.def
 		defs = append(defs, berth.ServiceDefinition{ID: id, Name: def.Name, Hosts: def.Hosts, Meta: h.grants[id]})
 	}
 	return defs
@@ -51,11 +51,11 @@ func (a *Agent) GrantHosts(grants map[string]map[string]string) {
 			continue
 		}
 		_ = h.registrations.Set(keyGrant+id, savedGrant{datadir.GrantedHosts.Version, meta}) // strings can be encoded
-		if old := h.services[id]; old != nil {
+		if old := h.services.get(id); old != nil {
 			row := *old.row // with the tags that others may have set
 			row.Meta = h.grantedRow(old.want).Meta
 			h.why = h.dirty.why[keyService+id] // of a registration that is not written yet
-			h.putService(id, old, &localService{src: old.src, want: old.want, row: &row})
+			h.putService(row.ID, old, &localService{src: old.src, want: old.want, row: &row})
 			h.why = berth.Origin{}
 		}
 	}

@@ -1,108 +1,122 @@
 package agent
 
 import (
-	"maps"
+	"cmp"
 	"slices"
-	"strings"
 
 	"berth"
+	"berth/internal/text/servicename"
 )
 
-// idIndex has sets of service or check IDs by some key. No set is empty.
-type idIndex map[string]idSet
+// catalogID is an ID as the catalog compares it. All that leaves the agent has the spelling of a definition instead.
+type catalogID string
+
+// idMap has one value for all spellings of an ID.
+type idMap[T any] map[catalogID]T
+
+func (m idMap[T]) get(id string) T    { return m[catalogID(servicename.Fold(id))] }
+func (m idMap[T]) set(id string, v T) { m[catalogID(servicename.Fold(id))] = v }
+func (m idMap[T]) remove(id string)   { delete(m, catalogID(servicename.Fold(id))) }
+
+// idIndex has sets of service or check IDs by a service's ID or name. No set is empty.
+type idIndex struct{ idMap[idSet] }
+
+func newIndex() idIndex { return idIndex{idMap[idSet]{}} }
 
 func (x idIndex) add(key, id string) {
-	if x[key] == nil {
-		x[key] = idSet{}
+	if x.get(key) == nil {
+		x.set(key, idSet{})
 	}
-	x[key].add(id)
+	x.get(key).add(id)
 }
 
 func (x idIndex) remove(key, id string) {
-	if delete(x[key], id); len(x[key]) == 0 {
-		delete(x, key)
+	if delete(x.get(key), id); len(x.get(key)) == 0 {
+		x.idMap.remove(key)
 	}
 }
 
-// catalogID is an ID as the catalog compares it.
-func catalogID(id string) string { return strings.ToLower(id) }
-
 // setService makes svc the effective service with this ID; nil removes it.
 func (e *effective) setService(id string, svc *localService) {
-	if old := e.services[id]; old != nil {
-		e.servicesByName.remove(old.row.Name, id)
+	if old := e.services.get(id); old != nil {
+		e.servicesByName.remove(old.row.Name, old.row.ID)
 		e.hostsChanged = e.hostsChanged || len(old.want.def.Hosts) > 0
-		delete(e.withHosts, id)
+		delete(e.withHosts, old.row.ID)
 	}
 	if svc == nil {
-		delete(e.services, id)
-		e.servicesByCatalogID.remove(catalogID(id), id)
+		e.services.remove(id)
 		return
 	}
-	e.services[id] = svc
+	e.services.set(id, svc)
 	if len(svc.want.def.Hosts) > 0 {
 		e.hostsChanged = true
 		e.withHosts.add(id)
 	}
 	e.servicesByName.add(svc.row.Name, id)
-	e.servicesByCatalogID.add(catalogID(id), id)
 }
 
 // attach makes c the effective check with its ID.
 func (e *effective) attach(c *localCheck) {
-	e.checks[c.id] = c
+	e.checks.set(c.id, c)
 	e.byService.add(c.def.ServiceID, c.id)
-	e.checksByCatalogID.add(catalogID(c.id), c.id)
 }
 
 // detach removes a check from the indexes.
 func (e *effective) detach(c *localCheck) {
-	delete(e.checks, c.id)
+	e.checks.remove(c.id)
 	e.byService.remove(c.def.ServiceID, c.id)
-	e.checksByCatalogID.remove(catalogID(c.id), c.id)
 	e.aliases.remove(c.def.AliasService, c.id)
 }
 
-// ServicesWithID returns those of Services that have this ID, ignoring case as the catalog does.
+// ServicesWithID returns those of Services that have this ID, ignoring case as the catalog does. There is at most one.
 func (a *Agent) ServicesWithID(id string) []*berth.ServiceInstance {
-	return a.host.findServices(a.host.servicesByCatalogID, catalogID(id))
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	return a.host.listedServices(idSet{id: {}})
 }
 
 // ServicesNamed returns those of Services that have exactly this name.
 func (a *Agent) ServicesNamed(name string) []*berth.ServiceInstance {
-	return a.host.findServices(a.host.servicesByName, name)
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	rows := a.host.listedServices(a.host.servicesByName.get(name))
+	return slices.DeleteFunc(rows, func(s *berth.ServiceInstance) bool { return s.Name != name })
 }
 
-// ChecksWithID returns those of Checks that have this ID, ignoring case as the catalog does.
+// ChecksWithID returns those of Checks that have this ID, ignoring case as the catalog does. There is at most one.
 func (a *Agent) ChecksWithID(id string) []*berth.Check {
-	return a.host.findChecks(a.host.checksByCatalogID, catalogID(id))
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	return a.host.listedChecks(idSet{id: {}})
 }
 
 // ChecksOf returns those of Checks that belong to the service with this ID, or to the node for "".
 func (a *Agent) ChecksOf(serviceID string) []*berth.Check {
-	return a.host.findChecks(a.host.byService, serviceID)
+	a.host.mu.Lock()
+	defer a.host.mu.Unlock()
+	return a.host.listedChecks(a.host.byService.get(serviceID))
 }
 
-// findServices takes the mutex.
-func (h *host) findServices(in idIndex, key string) (rows []*berth.ServiceInstance) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(in[key])) {
-		if svc := h.services[id]; !svc.hidden {
+// listedServices returns the rows of the services with these IDs that the catalog may have, sorted by ID.
+func (h *host) listedServices[ID ~string, T any](ids map[ID]T) []*berth.ServiceInstance {
+	rows := make([]*berth.ServiceInstance, 0, len(ids))
+	for id := range ids {
+		if svc := h.services.get(string(id)); svc != nil && !svc.hidden {
 			rows = append(rows, svc.row)
 		}
 	}
+	slices.SortFunc(rows, func(x, y *berth.ServiceInstance) int { return cmp.Compare(x.ID, y.ID) })
 	return rows
 }
 
-// findChecks takes the mutex.
-func (h *host) findChecks(in idIndex, key string) (rows []*berth.Check) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(in[key])) {
-		if c := h.checks[id]; h.isPublished(c) {
+// listedChecks does the same for checks.
+func (h *host) listedChecks[ID ~string, T any](ids map[ID]T) []*berth.Check {
+	rows := make([]*berth.Check, 0, len(ids))
+	for id := range ids {
+		if c := h.checks.get(string(id)); c != nil && h.isPublished(c) {
 			rows = append(rows, c.row)
 		}
 	}
+	slices.SortFunc(rows, func(x, y *berth.Check) int { return cmp.Compare(x.CheckID, y.CheckID) })
 	return rows
 }

@@ -23,8 +23,8 @@ func TestAgent_LookupsMatchTheLists(t *testing.T) {
 		register("A", "web")
 		register("b", "web")
 		register("b", "db")
-		testutil.Equal(t, len(a.ServicesWithID("A")), 2)
-		testutil.Equal(t, len(a.ServicesNamed("web")), 2)
+		testutil.Equal(t, len(a.ServicesWithID("a")), 1)
+		testutil.Equal(t, len(a.ServicesNamed("web")), 1)
 
 		for _, serviceID := range []string{"", "a", "b"} { // the check moves
 			def := &berth.CheckDefinition{Name: "Disk", ServiceID: serviceID, CheckTarget: ttl}
@@ -47,7 +47,7 @@ func TestAgent_LookupsMatchTheLists(t *testing.T) {
 
 func compareLookups(t *testing.T, a *Agent) {
 	t.Helper()
-	for _, key := range []string{"", "a", "A", "b", "c", "web", "db", "disk", "service:a", "service:c"} {
+	for _, key := range []string{"", "a", "A", "b", "c", "web", "WEB", "db", "disk", "service:a", "service:c"} {
 		wantMatches(t, "ServicesWithID "+key, a.ServicesWithID(key), a.Services(),
 			func(s *berth.ServiceInstance) bool { return strings.EqualFold(s.ID, key) })
 		wantMatches(t, "ServicesNamed "+key, a.ServicesNamed(key), a.Services(),
@@ -55,7 +55,7 @@ func compareLookups(t *testing.T, a *Agent) {
 		wantMatches(t, "ChecksWithID "+key, a.ChecksWithID(key), a.Checks(),
 			func(c *berth.Check) bool { return strings.EqualFold(c.CheckID, key) })
 		wantMatches(t, "ChecksOf "+key, a.ChecksOf(key), a.Checks(),
-			func(c *berth.Check) bool { return c.ServiceID == key })
+			func(c *berth.Check) bool { return strings.EqualFold(c.ServiceID, key) })
 	}
 }
 

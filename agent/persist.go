@@ -189,7 +189,11 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 		if err != nil {
 			return err
 		}
-		h.source(berth.SourceAPI).services[id] = w
+		api := h.source(berth.SourceAPI)
+		if old := api.services.get(id); old != nil {
+			h.log.Warn("two saved services have the same ID; register the removed one under another ID", "kept", id, "removed", old.def.ID)
+		}
+		api.setService(w)
 		services.add(id)
 	case keyMaintenance, keyCheck:
 		var saved savedCheck
@@ -234,10 +238,10 @@ func (h *host) dropMissing() {
 	clear(h.restored)
 	for _, name := range []string{berth.SourceAPI, sourceMaintenance} {
 		s := h.source(name)
-		for id, w := range s.checks {
-			if w.def.ServiceID != "" && h.services[w.def.ServiceID] == nil && w.def.Container == "" {
-				h.log.Info("saved check is dropped, because its service has not come back", "check", id, "service_id", w.def.ServiceID)
-				s.deleteCheck(id)
+		for _, w := range s.checks {
+			if w.def.ServiceID != "" && h.services.get(w.def.ServiceID) == nil && w.def.Container == "" {
+				h.log.Info("saved check is dropped, because its service has not come back", "check", w.def.ID, "service_id", w.def.ServiceID)
+				s.deleteCheck(w.def.ID)
 			}
 		}
 	}
@@ -256,8 +260,8 @@ func (h *host) saveStatus(id string) {
 // saveStatuses puts the unsaved statuses into the buffer of the journal.
 func (h *host) saveStatuses() {
 	for id := range h.unsaved {
-		c := h.checks[id]
-		if c == nil || c.def.Passive {
+		c := h.checks.get(id)
+		if c == nil || c.id != id || c.def.Passive {
 			h.statuses.Remove(id)
 			continue
 		}

@@ -30,13 +30,13 @@ func (h *host) stableID(id, container string) string {
 // idChanges finds the instances that have another ID in docker's next set.
 type idChanges struct {
 	host    *host
-	next    map[string]*wantedService
+	next    idMap[*wantedService]
 	arrived map[string]string // stable ID -> ID, of the instances that the last set did not have under that ID
 }
 
 // newID is the ID that replaces id for this container's instance; "": it keeps id, or is not in the next set.
 func (c *idChanges) newID(id, container string) string {
-	if w := c.next[id]; w != nil && w.container() == container {
+	if w := c.next.get(id); w != nil && w.def.ID == id && w.container() == container {
 		return ""
 	}
 	return c.arrived[c.host.stableID(id, container)]
@@ -44,11 +44,12 @@ func (c *idChanges) newID(id, container string) string {
 
 // followContainers moves what is kept by service ID to the IDs in next, before that replaces docker's set. It returns
 // the new IDs of the running instances that were renamed, and whether each was hidden.
-func (h *host) followContainers(docker *source, next map[string]*wantedService) (renamed map[string]bool) {
+func (h *host) followContainers(docker *source, next idMap[*wantedService]) (renamed map[string]bool) {
 	c := idChanges{host: h, next: next, arrived: map[string]string{}}
 	for id, w := range next {
-		if old := docker.services[id]; w.container() != "" && (old == nil || old.container() != w.container()) {
-			c.arrived[h.stableID(id, w.container())] = id
+		old := docker.services[id]
+		if w.container() != "" && (old == nil || old.def.ID != w.def.ID || old.container() != w.container()) {
+			c.arrived[h.stableID(w.def.ID, w.container())] = w.def.ID
 		}
 	}
 	if len(c.arrived) == 0 {
@@ -57,13 +58,14 @@ func (h *host) followContainers(docker *source, next map[string]*wantedService) 
 	h.moveDrains(&c)
 	renamed = map[string]bool{}
 	var moves []func() // made after all are known, since containers may swap their names
-	for from, old := range docker.services {
+	for _, old := range docker.services {
+		from := old.def.ID
 		to := c.newID(from, old.container())
-		if to == "" || next[to].owner() != old.owner() { // the rest belongs to one run of the container
+		if to == "" || next.get(to).owner() != old.owner() { // the rest belongs to one run of the container
 			continue
 		}
 		moves = append(moves, docker.dropMoves(from, to, old.owner())...)
-		if svc := h.services[from]; svc != nil && svc.src == docker {
+		if svc := h.services.get(from); svc != nil && svc.src == docker {
 			renamed[to] = svc.hidden
 			moves = append(moves, h.checkMoves(from, to)...)
 		}
@@ -79,19 +81,19 @@ func (h *host) followContainers(docker *source, next map[string]*wantedService) 
 func (h *host) moveDrains(c *idChanges) {
 	s := h.source(sourceMaintenance)
 	moved := map[string]*wantedCheck{}
-	for cid, w := range s.checks {
+	for _, w := range s.checks {
 		from, container := w.def.ServiceID, w.def.Container
 		if container == "" {
 			continue
 		}
 		to := c.newID(from, container)
-		if taker := c.next[from]; to == "" && taker != nil && taker.container() != container {
+		if taker := c.next.get(from); to == "" && taker != nil && taker.container() != container {
 			to = h.stableID(from, container)
 			h.park(to)
 		}
 		if to != "" {
 			moved[to] = w
-			s.deleteCheck(cid)
+			s.deleteCheck(w.def.ID)
 		}
 	}
 	for to, w := range moved {
@@ -108,7 +110,7 @@ func (h *host) park(serviceID string) {
 func (h *host) trimParked() {
 	s := h.source(sourceMaintenance)
 	h.parked = slices.DeleteFunc(h.parked, func(id string) bool {
-		return h.services[id] != nil || s.checks[berth.ServiceMaintenancePrefix+id] == nil
+		return h.services.get(id) != nil || s.checks.get(berth.ServiceMaintenancePrefix+id) == nil
 	})
 	for ; len(h.parked) > maxParked; h.parked = h.parked[1:] {
 		s.deleteCheck(berth.ServiceMaintenancePrefix + h.parked[0])
@@ -128,7 +130,7 @@ func renamedCheck(id, from, to string) string { return strings.Replace(id, from,
 // dropMoves repeats the deregistrations of a service and its checks for its new ID. allowAgain ends the old ones.
 func (s *source) dropMoves(from, to, owner string) (moves []func()) {
 	keys := map[string]string{keyService + from: keyService + to}
-	for cid := range s.byService[from] {
+	for cid := range s.byService.get(from) {
 		keys[keyCheck+cid] = keyCheck + renamedCheck(cid, from, to)
 	}
 	for old, key := range keys {
@@ -141,8 +143,8 @@ func (s *source) dropMoves(from, to, owner string) (moves []func()) {
 
 // checkMoves passes the statuses of a service's checks on to its new ID, and the checks that the API has added to it.
 func (h *host) checkMoves(from, to string) (moves []func()) {
-	for id := range h.byService[from] {
-		c := h.checks[id]
+	for id := range h.byService.get(from) {
+		c := h.checks.get(id)
 		switch {
 		case c.src.name == berth.SourceAPI:
 			def := *c.def
@@ -166,7 +168,7 @@ func (h *host) checkMoves(from, to string) (moves []func()) {
 func (h *host) refreshRenamed(renamed map[string]bool) {
 	for id, hidden := range renamed {
 		h.refreshService(id)
-		if svc := h.services[id]; hidden && svc != nil && svc.src.name == berth.SourceDocker {
+		if svc := h.services.get(id); hidden && svc != nil && svc.src.name == berth.SourceDocker {
 			h.hide(id, svc)
 			h.unhide(id) // unless a check still keeps it out
 		}

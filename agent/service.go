@@ -12,6 +12,7 @@ import (
 	"berth/internal/host/hostclock"
 	"berth/internal/limits"
 	"berth/internal/signal"
+	"berth/internal/text/servicename"
 )
 
 // RegisterService registers a service for the API. It replaces what the API registered under that ID before and survives
@@ -51,10 +52,10 @@ func (a *Agent) RegisterService(ctx context.Context, def *berth.ServiceDefinitio
 
 // limitChecks refuses what would take a service above the limits, with the checks that it has already.
 func (h *host) limitChecks(serviceID string, tags []string, checkIDs ...string) error {
-	have := h.byService[serviceID]
-	n := len(have)
+	n := len(h.byService.get(serviceID))
 	for _, id := range checkIDs {
-		if _, known := have[id]; !known {
+		c := h.checks.get(id)
+		if c == nil || servicename.Fold(c.def.ServiceID) != servicename.Fold(serviceID) {
 			n++
 		}
 	}
@@ -68,7 +69,7 @@ func (h *host) limitChecks(serviceID string, tags []string, checkIDs ...string) 
 func (h *host) registerService(w *wantedService, checks []wantedCheck, records []journal.Record, replaceChecks bool) {
 	id, api, changed := w.def.ID, h.source(berth.SourceAPI), idSet{}
 	if replaceChecks {
-		for cid := range api.byService[id] {
+		for cid := range api.byService.get(id) {
 			if !slices.ContainsFunc(checks, func(c wantedCheck) bool { return c.def.ID == cid }) {
 				api.deleteCheck(cid)
 				changed.add(cid)
@@ -82,11 +83,11 @@ func (h *host) registerService(w *wantedService, checks []wantedCheck, records [
 			h.registrations.Put(records[1+i])
 		}
 	}
-	if old := api.services[id]; old == nil || !reflect.DeepEqual(old.def, w.def) {
-		api.services[id] = w
+	if old := api.services.get(id); old == nil || !reflect.DeepEqual(old.def, w.def) {
+		api.setService(w)
 		h.registrations.Put(records[0])
-	} else if svc := h.services[id]; svc != nil && !slices.Equal(svc.row.Tags, w.row.Tags) {
-		api.services[id] = w // the caller takes back the tags that others have set
+	} else if svc := h.services.get(id); svc != nil && !slices.Equal(svc.row.Tags, w.row.Tags) {
+		api.services.set(id, w) // the caller takes back the tags that others have set
 	}
 	h.disinherit(id)
 	h.undropService(id, changed)
@@ -113,13 +114,12 @@ func (a *Agent) RegisterCheck(ctx context.Context, def *berth.CheckDefinition) e
 		return err
 	}
 	return a.change(ctx, "check "+id, func(h *host) error {
-		if w.def.ServiceID != "" && h.services[w.def.ServiceID] == nil {
-			return berth.ErrUnknownService
-		}
-		if svc := h.services[w.def.ServiceID]; svc != nil {
+		if svc := h.services.get(w.def.ServiceID); svc != nil {
 			if err := h.limitChecks(w.def.ServiceID, svc.row.Tags, id); err != nil {
 				return err
 			}
+		} else if w.def.ServiceID != "" {
+			return berth.ErrUnknownService
 		}
 		changed := idSet{}
 		if h.source(berth.SourceAPI).setCheck(id, w) {
@@ -165,13 +165,13 @@ func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what s
 		}
 	}
 	return a.change(ctx, "maintenance mode", func(h *host) error {
-		if def.ServiceID != "" && h.services[def.ServiceID] == nil {
+		if def.ServiceID != "" && h.services.get(def.ServiceID) == nil {
 			return berth.ErrUnknownService
 		}
 		s := h.source(sourceMaintenance)
 		if m != nil {
 			if def.ServiceID != "" {
-				def.Container = h.services[def.ServiceID].row.Meta[berth.MetaContainer]
+				def.Container = h.services.get(def.ServiceID).row.Meta[berth.MetaContainer]
 			}
 			if err := h.saveMaintenance(w); err != nil {
 				return err

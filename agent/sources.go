@@ -24,9 +24,10 @@ var ranking = []string{sourceMaintenance, berth.SourceAPI, berth.SourceConfig, b
 type source struct {
 	name      string
 	replaced  bool // Replace was called since the start
-	services  map[string]*wantedService
-	checks    map[string]*wantedCheck
-	byService idIndex // service ID -> IDs in checks
+	services  idMap[*wantedService]
+	checks    idMap[*wantedCheck]
+	byService idIndex     // service ID -> IDs in checks
+	respelt   idMap[bool] // keyService or keyCheck + an ID that has had two spellings, so that it may be deregistered twice
 
 	// dropped are entries that a user deregistered, by "service:<id>" or "check:<id>", with their owner then. They are
 	// not registered again until that owner has gone.
@@ -49,6 +50,19 @@ type wantedCheck struct {
 	end     int64 // hostclock.Steady at which a maintenance ends; 0: it has no end, or is from an earlier boot
 }
 
+// speltFor returns the check with the spelling that its service's ID has.
+func (w *wantedCheck) speltFor(serviceID string) *wantedCheck {
+	if w.def.ServiceID == serviceID {
+		return w
+	}
+	def := *w.def
+	def.ServiceID = serviceID
+	if strings.HasPrefix(def.ID, berth.ServiceMaintenancePrefix) {
+		def.ID = berth.ServiceMaintenancePrefix + serviceID
+	}
+	return &wantedCheck{def: &def, bundled: w.bundled, end: w.end}
+}
+
 // source finds or makes the source with that name.
 func (h *host) source(name string) *source {
 	for _, s := range h.sources {
@@ -58,9 +72,10 @@ func (h *host) source(name string) *source {
 	}
 	s := &source{
 		name: name, journal: h.registrations,
-		services:  map[string]*wantedService{},
-		checks:    map[string]*wantedCheck{},
-		byService: idIndex{},
+		services:  idMap[*wantedService]{},
+		checks:    idMap[*wantedCheck]{},
+		byService: newIndex(),
+		respelt:   idMap[bool]{},
 		dropped:   map[string]string{},
 	}
 	h.sources = append(h.sources, s)
@@ -77,30 +92,44 @@ func (s *source) rank() int {
 	return len(ranking)
 }
 
+// setService puts w into the set. Another spelling of its ID leaves the journal, where it has another key.
+func (s *source) setService(w *wantedService) {
+	if old := s.services.get(w.def.ID); old != nil && old.def.ID != w.def.ID {
+		s.deleteService(old)
+		s.respelt.set(keyService+w.def.ID, true)
+	}
+	s.services.set(w.def.ID, w)
+}
+
 // setCheck puts w into the set and tells whether that changes anything.
 func (s *source) setCheck(id string, w *wantedCheck) bool {
-	if old := s.checks[id]; old != nil {
+	if old := s.checks.get(id); old != nil {
 		if old.bundled == w.bundled && reflect.DeepEqual(old.def, w.def) {
 			return false
 		}
-		s.detach(id, old)
+		if old.def.ID != id {
+			s.deleteCheck(id)
+			s.respelt.set(keyCheck+id, true)
+		}
+		s.detach(old)
 	}
-	s.checks[id] = w
+	s.checks.set(id, w)
 	if sid := w.def.ServiceID; sid != "" {
 		s.byService.add(sid, id)
 	}
 	return true
 }
 
-func (s *source) detach(id string, w *wantedCheck) {
-	delete(s.checks, id)
-	s.byService.remove(w.def.ServiceID, id)
+func (s *source) detach(w *wantedCheck) {
+	s.checks.remove(w.def.ID)
+	s.byService.remove(w.def.ServiceID, w.def.ID)
 }
 
 // deleteCheck removes a check from the set and from the journal.
 func (s *source) deleteCheck(id string) {
-	if w := s.checks[id]; w != nil {
-		s.detach(id, w)
+	if w := s.checks.get(id); w != nil {
+		s.detach(w)
+		id = w.def.ID
 	}
 	switch s.name {
 	case berth.SourceAPI:
@@ -111,10 +140,10 @@ func (s *source) deleteCheck(id string) {
 }
 
 // deleteService removes a service from the set and from the journal.
-func (s *source) deleteService(id string) {
-	delete(s.services, id)
+func (s *source) deleteService(w *wantedService) {
+	s.services.remove(w.def.ID)
 	if s.name == berth.SourceAPI {
-		s.journal.Remove(keyService + id)
+		s.journal.Remove(keyService + w.def.ID)
 	}
 }
 
@@ -126,8 +155,8 @@ func (a *Agent) Replace(source string, defs []berth.ServiceDefinition) error {
 		return err
 	}
 	var errs []error
-	services := make(map[string]*wantedService, len(defs))
-	checks := map[string]*wantedCheck{}
+	services := make(idMap[*wantedService], len(defs))
+	checks := idMap[*wantedCheck]{}
 	invalid := map[string]string{}
 	for i := range defs {
 		w, cs, err := a.host.rules.service(&defs[i], source)
@@ -136,12 +165,12 @@ func (a *Agent) Replace(source string, defs []berth.ServiceDefinition) error {
 			errs = append(errs, serviceError(&defs[i], source, err))
 			continue
 		}
-		if services[w.def.ID] != nil {
+		if old := services.get(w.def.ID); old != nil && old.def.ID == w.def.ID {
 			errs = append(errs, fmt.Errorf("service ID %q of %s is given twice; the last one counts", w.def.ID, source))
 		}
-		services[w.def.ID] = w
+		services.set(w.def.ID, w)
 		for i := range cs {
-			checks[cs[i].def.ID] = &cs[i]
+			checks.set(cs[i].def.ID, &cs[i])
 		}
 	}
 	h := a.host
@@ -179,7 +208,7 @@ func (a *Agent) Refusal(id string) string {
 func (a *Agent) Overdue(id string) bool {
 	a.host.mu.Lock()
 	defer a.host.mu.Unlock()
-	svc := a.host.services[id]
+	svc := a.host.services.get(id)
 	return svc != nil && svc.hidden
 }
 
@@ -206,14 +235,14 @@ func (a *Agent) ReplaceChecks(source string, defs []berth.CheckDefinition) error
 		return err
 	}
 	var errs []error
-	checks := make(map[string]*wantedCheck, len(defs))
+	checks := make(idMap[*wantedCheck], len(defs))
 	for i := range defs {
 		w, err := a.host.rules.check(&defs[i], source)
 		if err != nil {
 			errs = append(errs, checkError(&defs[i], source, err))
 			continue
 		}
-		checks[w.def.ID] = w
+		checks.set(w.def.ID, w)
 	}
 	h := a.host
 	h.mu.Lock()
@@ -264,7 +293,7 @@ func checkError(d *berth.CheckDefinition, source string, err error) error {
 }
 
 // replaceServices gives s a new set of services, with the checks in their definitions.
-func (h *host) replaceServices(s *source, services map[string]*wantedService, checks map[string]*wantedCheck) {
+func (h *host) replaceServices(s *source, services idMap[*wantedService], checks idMap[*wantedCheck]) {
 	if !s.replaced { // now it is known which of its services from the last run must leave the catalog
 		s.replaced, h.dirty.compare = true, true
 		signal.Wake(h.wake)
@@ -274,17 +303,17 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 		renamed = h.followContainers(s, services)
 	}
 	changed := idSet{}
-	for id := range s.services {
+	for id, w := range s.services {
 		if services[id] == nil {
-			s.deleteService(id)
-			changed.add(id)
+			s.deleteService(w)
+			changed.add(w.def.ID)
 		}
 	}
 	for id, w := range services {
 		old := s.services[id]
 		if old == nil || !reflect.DeepEqual(old.def, w.def) {
 			s.services[id] = w
-			changed.add(id)
+			changed.add(w.def.ID)
 		}
 	}
 	changedChecks := s.replaceChecks(checks, true)
@@ -305,17 +334,17 @@ func (h *host) replaceServices(s *source, services map[string]*wantedService, ch
 }
 
 // replaceChecks gives s a new set of checks, either all bundled ones or all others. It returns the IDs that changed.
-func (s *source) replaceChecks(checks map[string]*wantedCheck, bundled bool) (changed idSet) {
+func (s *source) replaceChecks(checks idMap[*wantedCheck], bundled bool) (changed idSet) {
 	changed = idSet{}
 	for id, w := range s.checks {
 		if w.bundled == bundled && checks[id] == nil {
-			s.deleteCheck(id)
-			changed.add(id)
+			s.deleteCheck(w.def.ID)
+			changed.add(w.def.ID)
 		}
 	}
-	for id, w := range checks {
-		if s.setCheck(id, w) {
-			changed.add(id)
+	for _, w := range checks {
+		if s.setCheck(w.def.ID, w) {
+			changed.add(w.def.ID)
 		}
 	}
 	return changed
@@ -326,15 +355,15 @@ func (s *source) replaceChecks(checks map[string]*wantedCheck, bundled bool) (ch
 func (h *host) preferConfig(config *source, changed, changedChecks idSet) {
 	api := h.source(berth.SourceAPI)
 	for id := range config.services {
-		if api.services[id] != nil {
-			api.deleteService(id)
-			changed.add(id)
+		if w := api.services[id]; w != nil {
+			api.deleteService(w)
+			changed.add(w.def.ID)
 		}
 	}
 	for id := range config.checks {
-		if api.checks[id] != nil {
-			api.deleteCheck(id)
-			changedChecks.add(id)
+		if w := api.checks[id]; w != nil {
+			api.deleteCheck(w.def.ID)
+			changedChecks.add(w.def.ID)
 		}
 	}
 }

@@ -73,7 +73,7 @@ func (h *host) redefineTags(id string, old, svc *localService) {
 
 // tagsWritten notes that the catalog has accepted row.
 func (h *host) tagsWritten(row *berth.ServiceInstance) {
-	svc := h.services[row.ID]
+	svc := h.services.get(row.ID)
 	if svc == nil || svc.row != row || !row.EnableTagOverride {
 		return
 	}
@@ -111,16 +111,16 @@ func (h *host) compareTags(id string, svc *localService, r *berth.ServiceInstanc
 	row := *svc.row
 	row.Tags = r.Tags
 	svc.row = &row
-	for cid := range h.byService[id] {
-		h.checks[cid].setService(&row)
+	for cid := range h.byService.get(id) {
+		h.checks.get(cid).setService(&row)
 	}
 	h.notify()
 }
 
 // trimSentTags forgets the services that are gone from this host and the catalog, or have lost the option.
-func (h *host) trimSentTags(inCatalog map[string]*berth.ServiceInstance) {
+func (h *host) trimSentTags(inCatalog idMap[*berth.ServiceInstance]) {
 	for id := range h.sentTags {
-		if svc := h.services[id]; svc == nil && inCatalog[id] == nil || svc != nil && !svc.row.EnableTagOverride {
+		if svc := h.services.get(id); svc == nil && inCatalog.get(id) == nil || svc != nil && !svc.row.EnableTagOverride {
 			delete(h.sentTags, id)
 			h.registrations.Remove(keyTags + id)
 			signal.Wake(h.flush)

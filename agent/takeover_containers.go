@@ -26,7 +26,7 @@ func (h *host) retireInherited(docker *source) {
 	hosts := map[string]string{} // by service ID
 	for key, r := range h.receipts {
 		id, isService := strings.CutPrefix(key, keyService)
-		old := h.source(berth.SourceAPI).services[id]
+		old := h.source(berth.SourceAPI).services.get(id)
 		if !isService || !r.Inherited || old == nil {
 			continue
 		}
@@ -38,25 +38,25 @@ func (h *host) retireInherited(docker *source) {
 			continue
 		}
 		hosts[id] = parts[1]
-		if next := docker.services[h.cfg.Node+parts[2]]; next != nil && h.sameEndpoint(old, next) {
+		if next := docker.services.get(h.cfg.Node + parts[2]); next != nil && h.sameEndpoint(old, next) {
 			local[parts[1]] = true
 		}
 	}
 	for id, host := range hosts {
-		if local[host] || containerHostname.MatchString(host) || docker.services[id] != nil {
+		if local[host] || containerHostname.MatchString(host) || docker.services.get(id) != nil {
 			renamed := h.cfg.Node + strings.TrimPrefix(id, host)
-			h.retire(id, cmp.Or(docker.services[id], docker.services[renamed]))
+			h.retire(id, cmp.Or(docker.services.get(id), docker.services.get(renamed)))
 		}
 	}
 }
 
 // labelledSuccessor allows for the port that berth appends when several ports share a SERVICE_ID.
 func (h *host) labelledSuccessor(docker *source, old *wantedService) *wantedService {
-	if next := docker.services[old.def.ID]; next != nil {
+	if next := docker.services.get(old.def.ID); next != nil {
 		return next
 	}
-	for id, next := range docker.services {
-		if h.sameEndpoint(old, next) && strings.HasPrefix(id, old.def.ID+":") {
+	for _, next := range docker.services {
+		if h.sameEndpoint(old, next) && strings.HasPrefix(next.def.ID, old.def.ID+":") {
 			return next
 		}
 	}
@@ -73,7 +73,7 @@ func (h *host) retire(id string, next *wantedService) {
 	h.log.Info("removing an instance that registrator had registered with Consul",
 		"id", id, "replaced", next != nil)
 	maintenance := h.source(sourceMaintenance)
-	if w := maintenance.checks[berth.ServiceMaintenancePrefix+id]; w != nil && next != nil {
+	if w := maintenance.checks.get(berth.ServiceMaintenancePrefix + id); w != nil && next != nil {
 		def := *w.def
 		def.Container = next.container()
 		h.setMaintenance(&wantedCheck{def: &def, end: w.end}, next.def.ID)

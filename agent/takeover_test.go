@@ -74,8 +74,8 @@ func (c *consulHost) run(f func(*Agent)) {
 	f(a)
 }
 
-func joinedKeys[V any](m map[string]V) string {
-	return strings.Join(slices.Sorted(maps.Keys(m)), " ")
+func joinedKeys[V any](m idMap[V]) string {
+	return strings.Trim(fmt.Sprint(slices.Sorted(maps.Keys(m))), "[]")
 }
 
 func (c *consulHost) wantServices(want string) {
@@ -95,7 +95,7 @@ func TestTakeover_EveryKindOfCheck(t *testing.T) {
 		c.scripts = true
 		h = c.open().host
 		for _, kind := range strings.Fields("alias docker grpc h2ping http script tcp ttl udp") {
-			testutil.Equal(t, h.checks[kind].row.Type, kind)
+			testutil.Equal(t, h.checks.get(kind).row.Type, kind)
 		}
 		testutil.Equal(t, h.services["web"].want.def.Token, "11111111-2222-3333-4444-555555555555")
 		testutil.Equal(t, h.checks["ttl"].row.Status+" "+h.checks["ttl"].row.Output, "warning slow")

@@ -66,7 +66,7 @@ func (a *Agent) refreshTTL(id, status, output string) (*round, error) {
 	if h.closed {
 		return nil, berth.ErrClosed
 	}
-	c := h.checks[id]
+	c := h.checks.get(id)
 	switch {
 	case c == nil:
 		return nil, berth.ErrUnknownCheck
@@ -75,7 +75,7 @@ func (a *Agent) refreshTTL(id, status, output string) (*round, error) {
 	}
 	c.deadline = time.Now().Add(c.def.TTL.D())
 	c.expiry.Reset(c.def.TTL.D())
-	h.saveStatus(id)
+	h.saveStatus(c.id)
 	last := c.row.Status
 	c.setResult(status, check.Truncate(output, c.outputMax()))
 	if last == status {

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"berth"
@@ -25,12 +24,7 @@ func (a *Agent) Services() []*berth.ServiceInstance {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.serviceRows == nil {
-		h.serviceRows = make([]*berth.ServiceInstance, 0, len(h.services))
-		for _, id := range slices.Sorted(maps.Keys(h.services)) {
-			if svc := h.services[id]; !svc.hidden {
-				h.serviceRows = append(h.serviceRows, svc.row)
-			}
-		}
+		h.serviceRows = h.listedServices(h.services)
 	}
 	return h.serviceRows
 }
@@ -41,12 +35,7 @@ func (a *Agent) Checks() []*berth.Check {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.checkRows == nil {
-		h.checkRows = make([]*berth.Check, 0, len(h.checks))
-		for _, id := range slices.Sorted(maps.Keys(h.checks)) {
-			if c := h.checks[id]; h.isPublished(c) {
-				h.checkRows = append(h.checkRows, c.row)
-			}
-		}
+		h.checkRows = h.listedChecks(h.checks)
 	}
 	return h.checkRows
 }

@@ -98,7 +98,7 @@ func (a *Agent) CheckResults(def *berth.ServiceDefinition) (results []berth.Chec
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	owner, ids := def.Meta[berth.MetaOwner], def.CheckIDs()
-	holder := h.source(berth.SourceDocker).services[def.ID]
+	holder := h.source(berth.SourceDocker).services.get(def.ID)
 	for i, c := range def.AllChecks() {
 		r := berth.Check{CheckID: ids[i], Type: c.Kind()}
 		waiting, saved := h.waiting[waitingKey{owner, def.ID, r.CheckID}], h.restored[r.CheckID]
@@ -106,7 +106,7 @@ func (a *Agent) CheckResults(def *berth.ServiceDefinition) (results []berth.Chec
 		case c.Passive:
 			continue
 		case holder != nil && holder.owner() == owner:
-			registered := h.checks[r.CheckID]
+			registered := h.checks.get(r.CheckID)
 			if registered == nil || registered.owner != owner {
 				continue
 			}

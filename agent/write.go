@@ -37,7 +37,7 @@ func (s *syncer) plan(d *dirtySet) []plannedOp {
 	}
 	checks := s.checksByService(d)
 	for _, id := range slices.Sorted(maps.Keys(d.services)) {
-		if svc := s.host.services[id]; svc != nil && !svc.hidden {
+		if svc := s.host.services.get(id); svc != nil && svc.row.ID == id && !svc.hidden {
 			reg := s.registration()
 			reg.Service, reg.Checks = svc.row, checks[id]
 			delete(checks, id)
@@ -66,7 +66,7 @@ func (s *syncer) withExitCause(why berth.Origin, owner string) berth.Origin {
 func (s *syncer) checksByService(d *dirtySet) map[string][]*berth.Check {
 	checks := make(map[string][]*berth.Check, len(d.services))
 	for id := range d.checks {
-		if c := s.host.checks[id]; c != nil && s.host.isPublished(c) {
+		if c := s.host.checks.get(id); c != nil && c.id == id && s.host.isPublished(c) {
 			checks[c.def.ServiceID] = append(checks[c.def.ServiceID], c.row)
 		}
 	}
@@ -82,13 +82,13 @@ func (s *syncer) planRemovals(d *dirtySet, ops []plannedOp) []plannedOp {
 		ops = append(ops, plannedOp{entry: entry, op: berth.CatalogOp{Deregister: &dereg, Origin: why}})
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.goneServices)) {
-		if svc := s.host.services[id]; svc == nil || svc.hidden {
+		if svc := s.host.services.get(id); svc == nil || svc.hidden {
 			why := s.withExitCause(d.why[keyService+id], d.goneServices[id])
 			deregister("service "+id, berth.Deregistration{ServiceID: id, Owner: d.goneServices[id]}, why)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(d.goneChecks)) {
-		if s.host.checks[id] == nil {
+		if s.host.checks.get(id) == nil {
 			deregister("check "+id, berth.Deregistration{CheckID: id}, d.why[keyCheck+id])
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"berth"
 	"berth/internal/dropin/consulservice"
 	"berth/internal/limits"
+	"berth/internal/text/servicename"
 )
 
 func (l *loader) definitions() {
@@ -35,8 +36,8 @@ func hasToken(services []berth.ServiceDefinition, checks []berth.CheckDefinition
 func lastOfEach[T any](all []T, id func(T) string) (kept []T) {
 	seen := map[string]bool{}
 	for _, def := range slices.Backward(all) {
-		if !seen[id(def)] {
-			seen[id(def)], kept = true, append(kept, def)
+		if key := servicename.Fold(id(def)); !seen[key] {
+			seen[key], kept = true, append(kept, def)
 		}
 	}
 	slices.Reverse(kept)
@@ -58,20 +59,20 @@ func (l *loader) serviceDefinitions() map[string]bool {
 			l.fail("services[%d] %q: %v", i, s.Name, err)
 			continue
 		}
-		if ids[s.ID] {
+		if ids[servicename.Fold(s.ID)] {
 			l.warn("services[%d] %q: another service has the ID %q, and the last one counts: give each its own id", i, s.Name, s.ID)
 		}
 		for _, why := range consulservice.Mistakes(s) {
 			l.warn("services[%d] %q: %s", i, s.Name, why)
 		}
-		ids[s.ID] = true
+		ids[servicename.Fold(s.ID)] = true
 		l.noteLimit("services", i, cmp.Or(limits.Check(s), limits.CheckInstance(s.Tags, len(s.Checks))))
 		for _, c := range s.Checks {
 			l.noteCheckID(checks, c.ID, fmt.Sprintf("services[%d] %q", i, s.Name))
 		}
 	}
 	for i, c := range d.Checks {
-		if id := cmp.Or(c.ID, c.Name); checks[id] {
+		if id := cmp.Or(c.ID, c.Name); checks[servicename.Fold(id)] {
 			l.noteCheckID(checks, id, fmt.Sprintf("checks[%d]", i))
 		}
 	}
@@ -87,10 +88,10 @@ func (l *loader) noteLimit(list string, i int, err error) {
 
 // noteCheckID warns when two checks have the same ID. It is no error, because Consul accepts such files.
 func (l *loader) noteCheckID(seen map[string]bool, id, where string) {
-	if id != "" && seen[id] {
+	if id != "" && seen[servicename.Fold(id)] {
 		l.warn("%s: another check has the ID %q, and only one of them counts: give each its own id", where, id)
 	}
-	seen[id] = true
+	seen[servicename.Fold(id)] = true
 }
 
 func (l *loader) checkDefinitions(services map[string]bool) {
@@ -108,15 +109,15 @@ func (l *loader) checkDefinitions(services map[string]bool) {
 			continue
 		}
 		id := cmp.Or(c.ID, c.Name)
-		if ids[id] {
+		if ids[servicename.Fold(id)] {
 			l.warn("checks[%d]: another check has the ID %q, and the last one counts: give each its own id", i, id)
 		}
-		ids[id] = true
+		ids[servicename.Fold(id)] = true
 		l.noteLimit("checks", i, limits.Check(c))
 		if why := consulservice.CheckMistake(c); why != "" {
 			l.warn("checks[%d] %q: %s", i, c.Name, why)
 		}
-		if c.ServiceID != "" && !services[c.ServiceID] {
+		if c.ServiceID != "" && !services[servicename.Fold(c.ServiceID)] {
 			l.warn("checks[%d] %q: no service of the configuration has the ID %q: the check waits until one is registered", i, c.Name, c.ServiceID)
 		}
 	}

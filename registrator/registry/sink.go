@@ -25,6 +25,7 @@ import (
 	"berth/internal/client"
 	"berth/internal/host/sockets"
 	"berth/internal/signal"
+	"berth/internal/text/servicename"
 )
 
 // answerTime is how long the agent may take to say who it is. An agent that hangs must soon be in the log.
@@ -294,15 +295,20 @@ func (s *Sink) Compare(ctx context.Context, renew bool) error {
 	}
 	s.double = double
 	s.noteDrains(desired, &have)
-	wanted := map[string]bool{}
+	wanted := map[string]string{} // folded ID -> ID
 	for i := range desired {
-		wanted[desired[i].ID] = true
+		wanted[servicename.Fold(desired[i].ID)] = desired[i].ID
 		if err := s.judge(desired[i].ID, s.keep(ctx, &desired[i], &have, renew)); err != nil {
 			return err
 		}
 	}
 	for id, x := range have.services {
-		if wanted[id] || !s.own(id, x.Meta) {
+		// berth's agent has just replaced another spelling of a wanted ID. Consul's lists both at the next comparison.
+		spelling, stays := wanted[servicename.Fold(id)]
+		if _, listed := have.services[spelling]; listed {
+			stays = spelling == id
+		}
+		if stays || !s.own(id, x.Meta) {
 			continue
 		}
 		if s.cleaned && s.sent[id] == "" && s.refused[id] == "" { // new, and not from here
@@ -363,7 +369,8 @@ func (s *Sink) keep(ctx context.Context, d *berth.ServiceDefinition, have *known
 		}
 	}
 	for id, c := range have.checks { // others may have added checks, such as a maintenance: these stay
-		own := strings.HasPrefix(id, berth.DockerCheckPrefix+d.ID) || strings.HasPrefix(id, "service:"+d.ID)
+		check, service := servicename.Fold(id), servicename.Fold(d.ID)
+		own := strings.HasPrefix(check, berth.DockerCheckPrefix+service) || strings.HasPrefix(check, "service:"+service)
 		if c.ServiceID != d.ID || !own || slices.Contains(d.CheckIDs(), id) {
 			continue
 		}

@@ -147,3 +147,24 @@ func TestCompare_AnAgentWithoutAcceptedStatuses(t *testing.T) {
 		t.Errorf("log: %s", log)
 	}
 }
+
+// At berth's agent, deregistering the former spelling would remove the new instance. Consul's agent keeps both.
+func TestCompare_AnotherSpellingOfAWantedID(t *testing.T) {
+	entry := func(id string) string { return fmt.Sprintf(`%q: {"Meta": {%q: "docker1/1"}}`, id, metaOwner) }
+	former := entry("docker1:WEB:80")
+	for listed, want := range map[string]string{former: "", former + "," + entry("docker1:web:80"): "docker1:WEB:80"} {
+		removed := ""
+		s, _ := sinkAt(t, func(w http.ResponseWriter, r *http.Request) {
+			if id, ok := strings.CutPrefix(r.URL.Path, "/v1/agent/service/deregister/"); ok {
+				removed += id
+			}
+			if r.URL.Path == "/v1/agent/services" {
+				fmt.Fprint(w, "{"+listed+"}")
+			} else {
+				fmt.Fprint(w, "{}")
+			}
+		})
+		testutil.NoError(t, s.Compare(t.Context(), false))
+		testutil.Equal(t, removed, want)
+	}
+}

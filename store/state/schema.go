@@ -3,9 +3,9 @@ package state
 import (
 	"encoding/binary"
 	"net/netip"
-	"strings"
 
 	"berth"
+	"berth/internal/text/servicename"
 )
 
 // table names one tree of the state: rows by their primary key, or a secondary index. DESIGN.md lists the keys.
@@ -133,7 +133,7 @@ func joinKey(parts ...string) key {
 }
 
 // fold is for comparing names: in lower case, as DNS does.
-func fold(s string) string { return strings.ToLower(s) }
+func fold(s string) string { return servicename.Fold(s) }
 
 func nodeKey(name string) key { return joinKey(fold(name)) }
 

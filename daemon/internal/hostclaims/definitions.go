@@ -8,6 +8,7 @@ import (
 
 	"berth"
 	"berth/internal/domains"
+	"berth/internal/text/servicename"
 )
 
 // Definitions are the services of files and of the API that ask for host names. The agent has them.
@@ -28,7 +29,7 @@ func (a *Arbiter) Admit(def *berth.ServiceDefinition) error {
 		}
 		for _, s := range a.cfg.Catalog().Claimants(host + ".") {
 			own := newClaim(host+".", def.Name)
-			replaced := strings.EqualFold(s.Node, a.cfg.Node) && s.ID == def.ID
+			replaced := strings.EqualFold(s.Node, a.cfg.Node) && servicename.Fold(s.ID) == servicename.Fold(def.ID)
 			if !replaced && !slices.Contains(claims(s.Name, s.Meta), own) && !borrows(s, own) {
 				return berth.Invalid(host + ": " + takenBy(s.Name, s.Node))
 			}

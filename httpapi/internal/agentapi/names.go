@@ -24,9 +24,7 @@ func (h *Handlers) HasServiceName(c *web.Call) (bool, error) {
 
 // HasCheck reports whether the path has the ID of a check on this agent.
 func (h *Handlers) HasCheck(c *web.Call) (bool, error) {
-	return slices.ContainsFunc(h.cfg.Agent.Checks(), func(check *berth.Check) bool {
-		return strings.EqualFold(check.CheckID, c.Tail)
-	}), nil
+	return len(h.cfg.AgentIndex.ChecksWithID(c.Tail)) > 0, nil
 }
 
 // HasMember reports whether the path names a member, and the token allows the endpoint.

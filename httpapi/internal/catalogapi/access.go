@@ -96,9 +96,7 @@ func (h *Handlers) mayForget(c *web.Call, d *berth.Deregistration) bool {
 	id := d.ServiceID
 	if d.CheckID != "" {
 		for _, k := range h.cfg.AgentIndex.ChecksWithID(d.CheckID) {
-			if k.CheckID == d.CheckID {
-				id = k.ServiceID
-			}
+			id = k.ServiceID
 		}
 	}
 	s := model.LocalService(h.cfg.AgentIndex, id)

@@ -1,10 +1,11 @@
 package model
 
 import (
-	"strings"
+	"cmp"
 
 	"berth"
 	"berth/httpapi/internal/web"
+	"berth/internal/text/servicename"
 )
 
 // AgentIndex finds some of an agent's services and checks, sorted by ID. An Agent that has these
@@ -16,12 +17,8 @@ type AgentIndex interface {
 	ChecksOf(serviceID string) []*berth.Check // "" is the node
 }
 
-// SameID reports whether the catalog takes two IDs or node names for the same. strings.EqualFold
-// differs for some letters, such as İ and ſ.
-func SameID(a, b string) bool {
-	a, b = strings.ToLower(a), strings.ToLower(b)
-	return a == b
-}
+// SameID reports whether the catalog takes two IDs or node names for the same.
+func SameID(a, b string) bool { return servicename.Fold(a) == servicename.Fold(b) }
 
 // AgentLists is an agent that lists its services and checks, sorted by ID.
 type AgentLists interface {
@@ -50,12 +47,7 @@ func (a agentScan) ChecksOf(serviceID string) []*berth.Check {
 	return web.Where(a.Checks(), func(k *berth.Check) bool { return k.ServiceID == serviceID })
 }
 
-// LocalService returns the instance with an ID on this agent, or nil.
+// LocalService returns the instance with an ID, in any case, on this agent, or nil.
 func LocalService(index AgentIndex, id string) *berth.ServiceInstance {
-	for _, s := range index.ServicesWithID(id) {
-		if s.ID == id {
-			return s
-		}
-	}
-	return nil
+	return cmp.Or(index.ServicesWithID(id)...)
 }

@@ -23,6 +23,9 @@ const (
 	maxLabel = 63
 )
 
+// Fold returns a name or an ID as the catalog compares it. strings.EqualFold differs for some letters, such as İ and ſ.
+func Fold(id string) string { return strings.ToLower(id) }
+
 // Label returns the DNS label for name. Characters outside ASCII are kept as Punycode, so that
 // names which differ only in those stay apart.
 func Label(name string) string {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"berth"
+	"berth/internal/text/servicename"
 	"berth/registrator/labels"
 )
 
@@ -63,7 +64,7 @@ type Election struct {
 }
 
 type outcome struct {
-	holders  map[string]holder // by service ID
+	holders  map[string]holder // by folded service ID
 	losers   map[Key]loser
 	taken    map[string]map[string]string // container ID -> a service ID that it has lost -> the winner's name
 	waiting  []berth.ServiceDefinition
@@ -84,13 +85,14 @@ type loser struct {
 	detail string // continues "container x has this service ID"
 }
 
-// byID returns the claims of all containers by service ID.
+// byID returns the claims of all containers by folded service ID.
 func (e *Election) byID(containers []Container) map[string][]claim {
 	byID := make(map[string][]claim, len(e.holders))
 	for i := range containers {
 		c := &containers[i]
 		for j := range c.Defs {
-			byID[c.Defs[j].ID] = append(byID[c.Defs[j].ID], claim{c, &c.Defs[j]})
+			id := servicename.Fold(c.Defs[j].ID)
+			byID[id] = append(byID[id], claim{c, &c.Defs[j]})
 		}
 	}
 	return byID
@@ -128,7 +130,7 @@ func (e *Election) isHealthy(c claim) bool { return c.by.MayServe && e.fault(c) 
 // wins decides which of two containers gets a service ID. An ID that contains the container's own name comes first, so
 // that no label can replace the service of another container.
 func (e *Election) wins(c, o claim, complete bool) bool {
-	own, healthy, held := c.ownID(e.Node), e.isHealthy(c), e.holders[c.def.ID].key
+	own, healthy, held := c.ownID(e.Node), e.isHealthy(c), e.holders[servicename.Fold(c.def.ID)].key
 	switch {
 	case own != o.ownID(e.Node):
 		return own
@@ -186,7 +188,7 @@ func (e *Election) lose(next *outcome, c, win claim, now time.Time) {
 		l.reason = labels.ReasonHandover
 		graceEnd, l.detail = l.since.Add(startGrace), " until this one is healthy; "+fault
 	case len(win.def.Checks) > 0:
-		graceEnd, l.reason = next.holders[id].since.Add(stopGrace), labels.ReasonReplaced
+		graceEnd, l.reason = next.holders[servicename.Fold(id)].since.Add(stopGrace), labels.ReasonReplaced
 	}
 	if now.Before(graceEnd) {
 		if next.graceEnd.IsZero() || graceEnd.Before(next.graceEnd) {
@@ -212,8 +214,8 @@ func uniqueChecks(claims []claim) []berth.ServiceDefinition {
 	for _, c := range claims {
 		def := *c.def
 		for i, ch := range def.Checks {
-			if !taken[ch.ID] {
-				taken[ch.ID] = true
+			if id := servicename.Fold(ch.ID); !taken[id] {
+				taken[id] = true
 				continue
 			}
 			renamed := *ch

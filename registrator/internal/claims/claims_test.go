@@ -99,3 +99,17 @@ func TestElect_NoTwoChecksShareAnID(t *testing.T) {
 	testutil.Equal(t, []string{set[0].Checks[1].ID, set[1].Checks[0].ID}, []string{"service:web:2", "service:web:2@b"})
 	testutil.Equal(t, b.Defs[0].Checks[0].ID, "service:web:2")
 }
+
+func TestElect_IgnoresCaseAsTheCatalogDoes(t *testing.T) {
+	e := newElection(new([]string))
+	old, next := claimant("old", "Api", 0), claimant("next", "API", 1)
+	all := []Container{old, next, claimant("long", "ſ", 0), claimant("round", "s", 0)}
+	e.Elect(all[:1], nil, true, noon)
+	set, waiting := e.Elect(all, result(next, berth.StatusCritical), true, noon)
+	testutil.Equal(t, [][]string{names(set), names(waiting)}, [][]string{{"old", "round", "long"}, {"next"}})
+
+	set, _ = e.Elect(all, result(next, berth.StatusPassing), true, noon)
+	testutil.Equal(t, []string{set[0].ID, set[0].Checks[0].Status}, []string{"API", berth.StatusPassing})
+	reason, _, _ := e.Loss("old", &old.Defs[0])
+	testutil.Equal(t, reason, labels.ReasonReplaced)
+}

@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"berth"
+	"berth/internal/text/servicename"
 )
 
 // initialStatuses returns the statuses with which a healthy container's checks start when it takes an ID over. If they
 // started as critical, the name would have no instance until their first results.
 func (e *Election) initialStatuses(win claim, rivals []claim) map[string]string {
 	_, waited := e.losers[KeyOf(win.def)]
-	last := e.holders[win.def.ID].key
+	last := e.holders[servicename.Fold(win.def.ID)].key
 	served := slices.ContainsFunc(rivals, func(c claim) bool { return KeyOf(c.def) == last && e.isHealthy(c) })
 	if !waited && !served || win.ownID(e.Node) || !e.isHealthy(win) {
 		return nil
