@@ -160,7 +160,7 @@ func (h *host) winnerCheck(id string) (*source, *wantedCheck) {
 			continue
 		}
 		if svc != nil {
-			w = aimAt(w.speltFor(svc.row.ID), svc.want.def, h.cfg.Address)
+			w = aimAt(w.forService(svc.row.ID), svc.want.def, h.cfg.Address)
 		}
 		return s, w
 	}

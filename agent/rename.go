@@ -97,7 +97,7 @@ func (h *host) moveDrains(c *idChanges) {
 		}
 	}
 	for to, w := range moved {
-		h.setMaintenance(w, to)
+		_ = h.saveMaintenance(w.forService(to)) // it was encoded before
 	}
 }
 
@@ -115,13 +115,6 @@ func (h *host) trimParked() {
 	for ; len(h.parked) > maxParked; h.parked = h.parked[1:] {
 		s.deleteCheck(berth.ServiceMaintenancePrefix + h.parked[0])
 	}
-}
-
-// setMaintenance saves a copy of a maintenance check for another service.
-func (h *host) setMaintenance(w *wantedCheck, serviceID string) {
-	def := *w.def
-	def.ID, def.ServiceID = berth.ServiceMaintenancePrefix+serviceID, serviceID
-	_ = h.saveMaintenance(&wantedCheck{def: &def, end: w.end}) // it was encoded before
 }
 
 // renamedCheck is the ID of a container's check, <kind>:<service ID>[:<number>], after its service ID has changed.

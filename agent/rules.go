@@ -12,6 +12,7 @@ import (
 	"berth"
 	"berth/internal/domains"
 	"berth/internal/dropin/consulservice"
+	"berth/internal/text/servicename"
 )
 
 // scriptsError is what Consul answers for script checks that are not enabled.
@@ -96,8 +97,7 @@ func fromSource(in *berth.CheckDefinition, source string) *berth.CheckDefinition
 
 // complete refuses a check that this agent cannot run, and raises durations that are too short.
 func (r *rules) complete(def *berth.CheckDefinition, source string) error {
-	// In the catalog, upper and lower case make no difference.
-	if id := strings.ToLower(def.ID); strings.HasPrefix(id, berth.ServiceMaintenancePrefix) || id == berth.NodeMaintenanceCheckID || strings.EqualFold(id, berth.NodeHealthCheckID) {
+	if id := servicename.Fold(def.ID); strings.HasPrefix(id, berth.ServiceMaintenancePrefix) || id == berth.NodeMaintenanceCheckID || strings.EqualFold(id, berth.NodeHealthCheckID) {
 		return berth.Invalid(fmt.Sprintf("Invalid check: ID %q is reserved; choose another one", def.ID))
 	}
 	if def.Passive {

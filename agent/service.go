@@ -54,8 +54,7 @@ func (a *Agent) RegisterService(ctx context.Context, def *berth.ServiceDefinitio
 func (h *host) limitChecks(serviceID string, tags []string, checkIDs ...string) error {
 	n := len(h.byService.get(serviceID))
 	for _, id := range checkIDs {
-		c := h.checks.get(id)
-		if c == nil || servicename.Fold(c.def.ServiceID) != servicename.Fold(serviceID) {
+		if c := h.checks.get(id); c == nil || servicename.Fold(c.def.ServiceID) != servicename.Fold(serviceID) {
 			n++
 		}
 	}

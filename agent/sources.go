@@ -50,8 +50,8 @@ type wantedCheck struct {
 	end     int64 // hostclock.Steady at which a maintenance ends; 0: it has no end, or is from an earlier boot
 }
 
-// speltFor returns the check with the spelling that its service's ID has.
-func (w *wantedCheck) speltFor(serviceID string) *wantedCheck {
+// forService returns the check for another service, or for another spelling of its service's ID.
+func (w *wantedCheck) forService(serviceID string) *wantedCheck {
 	if w.def.ServiceID == serviceID {
 		return w
 	}
@@ -111,7 +111,7 @@ func (s *source) setCheck(id string, w *wantedCheck) bool {
 			s.deleteCheck(id)
 			s.respelt.set(keyCheck+id, true)
 		}
-		s.detach(old)
+		s.byService.remove(old.def.ServiceID, old.def.ID)
 	}
 	s.checks.set(id, w)
 	if sid := w.def.ServiceID; sid != "" {
@@ -120,16 +120,12 @@ func (s *source) setCheck(id string, w *wantedCheck) bool {
 	return true
 }
 
-func (s *source) detach(w *wantedCheck) {
-	s.checks.remove(w.def.ID)
-	s.byService.remove(w.def.ServiceID, w.def.ID)
-}
-
 // deleteCheck removes a check from the set and from the journal.
 func (s *source) deleteCheck(id string) {
 	if w := s.checks.get(id); w != nil {
-		s.detach(w)
 		id = w.def.ID
+		s.checks.remove(id)
+		s.byService.remove(w.def.ServiceID, id)
 	}
 	switch s.name {
 	case berth.SourceAPI:

@@ -76,7 +76,7 @@ func (h *host) retire(id string, next *wantedService) {
 	if w := maintenance.checks.get(berth.ServiceMaintenancePrefix + id); w != nil && next != nil {
 		def := *w.def
 		def.Container = next.container()
-		h.setMaintenance(&wantedCheck{def: &def, end: w.end}, next.def.ID)
+		_ = h.saveMaintenance((&wantedCheck{def: &def, end: w.end}).forService(next.def.ID)) // it was encoded before
 		h.refreshCheck(berth.ServiceMaintenancePrefix + next.def.ID)
 	}
 	h.dropService(id)
