@@ -11,7 +11,11 @@ import (
 
 // Commands returns the commands of this package. Each file declares its own.
 func Commands() []cli.Spec {
-	specs := slices.Concat(hostSpecs, initSpecs, joinTokenSpecs, recoverSpecs, sidecarSpecs, migrateSpecs, unitSpecs)
+	specs := slices.Concat(hostSpecs, initSpecs, sidecarSpecs, unitSpecs)
+	for i := range specs {
+		specs[i].UsageStatus = cli.ExitWrongUsage
+	}
+	specs = slices.Concat(specs, joinTokenSpecs, recoverSpecs, migrateSpecs)
 	for i, s := range specs {
 		if advice, listed := linuxOnly[s.Name]; listed && !platform.Linux {
 			specs[i].Refusal = needsLinux(s.Name, advice)

@@ -32,40 +32,28 @@ var hostSpecs = []cli.Spec{{
 		"within seconds. Run again, it repairs and upgrades the installation, and keeps its options\n" +
 		"unless you give others. docs/reference/host-dns.md lists what each mode writes.",
 	New: func() cli.Action { return new(hostInstall) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host uninstall", Synopsis: "Restore this host's former resolver",
 	Help: "Needs neither the agent nor a network. Keeps what somebody else has changed since, and\n" +
 		"shows the difference.",
 	New: func() cli.Action { return new(hostUninstall) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host status", Args: "[NAME]", Synopsis: "Show which programs answer DNS on this host",
 	Help: "Shows the installation, /etc/resolv.conf, the owner of each socket on port 53, berth's\n" +
 		"upstreams, and what glibc, musl and containers do with NAME (web).",
 	New: func() cli.Action { return new(hostStatus) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host doctor", Synopsis: "Diagnose this host's name resolution",
 	Help: "The exit status is 1 if something is wrong.",
 	New:  func() cli.Action { return new(hostDoctor) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host confirm", Synopsis: "Keep an installation that waits for confirmation",
 	Help: "For `berth host install -confirm SECONDS`.",
 	New:  func() cli.Action { return new(hostConfirm) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host lookup", Args: "NAME", Synopsis: "Resolve a name as this host does",
 	Help: "`berth host install` uses this command for its test if getent is missing.",
 	New:  func() cli.Action { return new(hostLookup) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }}
 
 // hostUsage is embedded in the host commands that have the flag -dry-run.

@@ -38,8 +38,6 @@ var initSpecs = []cli.Spec{{
 		"names. With -join and a new -datacenter it becomes the first server of that one. " +
 		"All need root, may be run again, and undo their changes after a failure.",
 	New: func() cli.Action { return new(initCommand) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }}
 
 // The variables with a join token, and with the name of a file that has one.

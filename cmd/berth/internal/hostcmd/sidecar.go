@@ -22,8 +22,6 @@ var sidecarSpecs = []cli.Spec{{
 	Help: "This is the command of " + sidecarFile + ". It keeps an agent running that reads " + hostinit.ConfigDir +
 		", and lets `berth init` and `berth recover` restart it. Stopping the container is no leave.",
 	New: func() cli.Action { return new(sidecarCommand) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }}
 
 const (

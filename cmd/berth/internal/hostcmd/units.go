@@ -29,27 +29,19 @@ var unitSpecs = []cli.Spec{{
 	Name: "host standby", Args: "IP:PORT...", Synopsis: "Forward outside names while no agent answers",
 	Help: "`berth host install` runs this command as berth-standby.service.",
 	New:  func() cli.Action { return new(hostStandby) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host watch", Synopsis: "Repair resolv.conf and berth's address when other programs change them",
 	Help: "`berth host install` runs this command as berth-watch.service.",
 	New:  func() cli.Action { return new(hostWatch) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host reconcile", Synopsis: "Bring this host's resolver settings up to date",
 	Help: "An upgrade of the package runs this command. Unlike `berth host install`, it makes no new\n" +
 		"installation, and leaves the files that you have changed.",
 	New: func() cli.Action { return new(hostReconcile) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }, {
 	Name: "host reload", Synopsis: "Reload the agent of this unit",
 	Help: "`systemctl reload berth` runs this command. It fails if the configuration has an error.",
 	New:  func() cli.Action { return new(hostReload) },
-
-	UsageStatus: cli.ExitWrongUsage,
 }}
 
 type hostStandby struct {
