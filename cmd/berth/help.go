@@ -19,7 +19,7 @@ var helpSections = []struct {
 	{"Cluster", "members join leave force-leave operator snapshot recover rtt", false},
 	{"Security", "acl keygen keyring", false},
 	{"Keys, events", "kv lock event exec watch", false},
-	{"This agent", "health info monitor debug notify reload validate version", false},
+	{"This agent", "address health info monitor debug notify reload validate version", false},
 	{"Other ways", "sidecar registrator migrate", false},
 }
 

@@ -1,7 +1,7 @@
 # The gateway: http://NAME.apps.internal leads to the service NAME, if that has the tag `gateway`.
 # Start it on one or more hosts whose resolver is berth. docs/proxies.md#the-gateway explains it.
 #
-#   getent hosts ns.consul | awk '{print "PRIVATE_IP=" (/:/ ? "[" $1 "]" : $1)}' >>.env
+#   berth address -env >>.env
 #   docker compose up -d
 #
 # GATEWAY_DOMAIN in .env chooses another domain, and https.yaml adds HTTPS.

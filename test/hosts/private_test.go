@@ -28,7 +28,10 @@ func TestPrivatePorts(t *testing.T) {
 	shop := project(h2, "shop", "services:"+service("fixed", "${PRIVATE_IP:?}:8080:8080")+
 		service("random", "${PRIVATE_IP:?}::8080")+service("open", "8081:8080"))
 	h2.Refuses(shop+"up -d", "PRIVATE_IP")
-	page.Run("getent", h2)
+	page.Run("berth address", h2)
+	for _, h := range hosts {
+		testutil.Equal(t, h.Sh("setpriv --reuid nobody --regid nogroup --clear-groups berth address"), h.IP)
+	}
 	h2.Sh(shop + "up -d; berth wait fixed; berth wait random; berth wait open")
 	h1.Sh("berth wait fixed.service.consul; berth wait random.service.consul")
 	h1.Sh("berth instances fixed | grep -F " + h2.IP + ":8080")

@@ -42,6 +42,7 @@ func TestDockerOnly(t *testing.T) {
 	page.Token = l.JoinToken(page.Run("berth init", h1))
 	h1.Sh(inSidecar + "operator autopilot set-config -server-stabilization-time 1s") // to save the test 20 s
 	page.Run("berth init -join", h2, h3)
+	testutil.Equal(t, h2.Sh(inSidecar+"address"), h2.IP)
 	page.Run("berth host install", all...)
 	h3.KeepRunningInContainer("lookups", "python3 /shared/lookups.py /shared/container.log")
 	for _, h := range all {
@@ -58,7 +59,7 @@ func TestDockerOnly(t *testing.T) {
 			berth wait web; berth wait shop`, h.IP))
 	}
 	for _, h := range all[:2] {
-		h.Sh("cp -r /usr/local/share/doc/berth/compose/gateway .; cd gateway; PRIVATE_IP=" + h.IP + " docker compose up -d; berth wait berth-gateway")
+		h.Sh("cp -r /usr/local/share/doc/berth/compose/gateway .; cd gateway; berth address -env >>.env; docker compose up -d; berth wait berth-gateway")
 	}
 	for _, h := range all {
 		h.Await("curl -f http://shop.apps.internal http://web:8080")

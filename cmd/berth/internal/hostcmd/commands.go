@@ -1,4 +1,4 @@
-// Package hostcmd has the commands that set a host up or move it: host, init, join-token, recover, migrate and sidecar.
+// Package hostcmd has the commands that set a host up or move it: address, host, init, join-token, recover, migrate and sidecar.
 package hostcmd
 
 import (
@@ -15,7 +15,7 @@ func Commands() []cli.Spec {
 	for i := range specs {
 		specs[i].UsageStatus = cli.ExitWrongUsage
 	}
-	specs = slices.Concat(specs, joinTokenSpecs, recoverSpecs, migrateSpecs)
+	specs = slices.Concat(specs, addressSpecs, joinTokenSpecs, recoverSpecs, migrateSpecs)
 	for i, s := range specs {
 		if advice, listed := linuxOnly[s.Name]; listed && !platform.Linux {
 			specs[i].Refusal = needsLinux(s.Name, advice)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -22,6 +21,7 @@ import (
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/doctor"
 	"berth/internal/host/hostdns/install"
+	"berth/internal/host/hostdns/record"
 	"berth/internal/host/platform"
 )
 
@@ -323,9 +323,37 @@ func (c *hostLookup) Run(e *cli.Env, args []string) int {
 	if err != nil {
 		return hostExit(e, err)
 	}
-	e.Result(list)
-	for _, a := range list {
-		_, _ = fmt.Fprintln(e.Stdout, a)
+	return e.Show(list, strings.Join(list, "\n"))
+}
+
+var addressSpecs = []cli.Spec{{
+	Name: "address", Synopsis: "Print this host's address in the cluster",
+	Help: "Prints it as the ports of a Compose file need it, with IPv6 in brackets. It looks up ns.consul, and needs no token.",
+	New:  func() cli.Action { return new(hostAddress) },
+}}
+
+// hostAddress queries DNS, because ACLs hide the address in the HTTP API from a user without a token.
+type hostAddress struct{ env bool }
+
+func (c *hostAddress) Flags(f *cli.FlagSet) {
+	f.Formats()
+	f.BoolVar(&c.env, "env", false, "print the line PRIVATE_IP=ADDRESS, for Compose's file .env")
+}
+
+func (c *hostAddress) Run(e *cli.Env, _ []string) int {
+	resolver := &net.Resolver{PreferGo: platform.Linux}
+	if e.Image != nil { // a container's resolv.conf may be from before `berth host install`
+		resolver.Dial = func(_ context.Context, network, _ string) (net.Conn, error) {
+			return net.Dial(network, "127.0.0.1:8600")
+		}
 	}
-	return 0
+	found, err := resolver.LookupHost(e.Ctx, "ns."+record.InstalledDomain(new(hostdns.Host))+".")
+	if err != nil {
+		return e.Errorf("Error: %v\nStart berth's agent, and make it this host's resolver with `sudo berth host install`.", err)
+	}
+	text := strings.TrimSuffix(net.JoinHostPort(found[0], ""), ":")
+	if c.env {
+		text = "PRIVATE_IP=" + text
+	}
+	return e.Show(struct{ Address string }{found[0]}, text)
 }
