@@ -3,6 +3,7 @@ package servicecmd
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +22,7 @@ var domainSpecs = []cli.Spec{{
 	New: func() cli.Action { return new(domainAddCommand) },
 }, {
 	Name: "domain list", Synopsis: "List the domains that have been added",
-	Help: "On a terminal it also shows where each of their names leads, or why it was left alone.",
+	Help: "On a terminal it also shows where each of their names leads, or why it was left alone. JSON has the names too.",
 	New:  func() cli.Action { return new(domainListCommand) },
 }, {
 	Name: "domain remove", Args: "DOMAIN", Synopsis: "Remove a domain, and the containers' names below it",
@@ -78,8 +79,8 @@ func (*domainListCommand) Run(e *cli.Env, _ []string) int {
 	if err != nil {
 		return domainError(e, "listing the domains", err)
 	}
-	e.Result(list)
 	if len(list) == 0 {
+		e.Result(list)
 		return e.Nothing("No domains beside those of registrator.allow_hosts. Add one with `berth domain add DOMAIN`.")
 	}
 	rows := [][]string{{"Domain", "Names from"}}
@@ -87,12 +88,22 @@ func (*domainListCommand) Run(e *cli.Env, _ []string) int {
 		rows = append(rows, []string{d.Name, nameSources(d)})
 	}
 	e.Table(rows)
-	showNames(e, list, false)
-	if e.Width() > 0 {
-		noteNoProof(e, list...)
+	names := showNames(e, list, false)
+	listed := make([]listedDomain, len(list))
+	for i, d := range list {
+		listed[i] = listedDomain{d, slices.DeleteFunc(slices.Clone(names), func(n listedName) bool { return !d.Has(n.Name) })}
 	}
+	e.Result(listed)
+	noteNoProof(e, list...)
 	return 0
 }
+
+type listedDomain struct {
+	domains.Domain
+	Names []listedName // nil if they cannot be read
+}
+
+type listedName struct{ Name, State string }
 
 type domainRemoveCommand struct{}
 
@@ -103,9 +114,12 @@ func (*domainRemoveCommand) Run(e *cli.Env, args []string) int {
 	if err != nil {
 		return e.Errorf("Error: %v", err)
 	}
+	lost := namesThatNeed(e, name)
 	switch existed, err := e.Agent.Domains().Remove(e.Ctx, name); {
 	case err != nil:
 		return domainError(e, "removing the domain", err)
+	case existed && len(lost) > 0:
+		e.Printf("Removed %s.\nThese names no longer lead to their services: %s.", name, strings.Join(lost, ", "))
 	case existed:
 		e.Printf("Removed %s.", name)
 	default:

@@ -29,10 +29,10 @@ const (
 // hostNames has the instances that have or propose each name.
 type hostNames map[string][]*berth.HealthEntry
 
-// showNames prints the containers' names below the domains, for people only. changed gives the hosts time for their proofs.
-func showNames(e *cli.Env, list []domains.Domain, changed bool) {
-	if e.Width() == 0 || e.WantsJSON() {
-		return
+// showNames prints the names below the domains for people, and returns them for JSON. changed gives the hosts time for their proofs.
+func showNames(e *cli.Env, list []domains.Domain, changed bool) []listedName {
+	if e.Width() == 0 && !e.WantsJSON() {
+		return nil
 	}
 	names, err := readNames(e, list)
 	for i := 0; changed && err == nil && i < namesPolls && backoff.Sleep(e.Ctx, namesPoll) == nil; i++ {
@@ -44,11 +44,25 @@ func showNames(e *cli.Env, list []domains.Domain, changed bool) {
 	switch {
 	case err != nil:
 		e.Errorf("Warning: the names cannot be listed: %v", err)
+		return nil
 	case len(names) == 0:
 		e.Printf("No container has a name there.")
-	default:
-		names.print(e)
+		return []listedName{}
 	}
+	return names.print(e)
+}
+
+// namesThatNeed returns the names in DNS that no other domain allows. Of registrator.allow_hosts it knows only the default.
+func namesThatNeed(e *cli.Env, domain string) []string {
+	others, _ := e.Agent.Stale().Domains().List(e.Ctx) // a domain can be removed without this hint
+	others = slices.DeleteFunc(others, func(d domains.Domain) bool { return d.Name == domain })
+	names, _ := readNames(e, []domains.Domain{{Name: domain}})
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool {
+		if serviceurl.IsHostName(names[name][0]) {
+			return len(choice.Claiming(names[name])) == 0 || domains.Proxied(others, name)
+		}
+		return domains.Allows(others, domains.Shared, name)
+	})
 }
 
 func readNames(e *cli.Env, list []domains.Domain) (hostNames, error) {
@@ -100,7 +114,7 @@ func (n hostNames) awaitProof() bool {
 }
 
 // print shows what the agent's DNS returns for each name, and below that why a host does not have it.
-func (n hostNames) print(e *cli.Env) {
+func (n hostNames) print(e *cli.Env) (listed []listedName) {
 	names := slices.Sorted(maps.Keys(n))
 	rows, leftAlone := make([][]string, len(names)), make([]string, len(names))
 	failovers := inventory.Failovers(e)
@@ -118,6 +132,7 @@ func (n hostNames) print(e *cli.Env) {
 	e.Table(append([][]string{{"Name", "Leads to", "State"}}, rows...))
 	affected := map[string][]string{} // by the reason
 	for i, name := range names {
+		listed = append(listed, listedName{name, rows[i][2]})
 		for k, a := range (choice.Rules{}).Assess(n[name]) {
 			why := cmp.Or(whyNotTaken(n[name][k].Node.Name, a), leftAlone[i])
 			if why != "" && !slices.Contains(affected[why], name) {
@@ -129,6 +144,7 @@ func (n hostNames) print(e *cli.Env) {
 		e.Printf("")
 		e.Paragraph("", plain.Line(strings.Join(affected[why], ", ")+": "+why+"."))
 	}
+	return listed
 }
 
 // leadsTo returns the addresses of a response, each with the host whose instance has it.
