@@ -38,7 +38,7 @@ func httpConfig(c *options.Config, log *slog.Logger, nodeID string) httpapi.Conf
 	}
 	switch {
 	case c.UI.Dir != "":
-		out.UI = http.StripPrefix("/ui/", http.FileServer(http.Dir(c.UI.Dir)))
+		out.UI = directoryUI(c.UI.Dir, log)
 	case c.UI.Enabled == nil || *c.UI.Enabled:
 		out.UI = httpapi.UI()
 	}
@@ -47,6 +47,20 @@ func httpConfig(c *options.Config, log *slog.Logger, nodeID string) httpapi.Conf
 		out.Open.LANAddr, out.Open.Port, out.Open.TLSPort = c.Addrs.Advertise, max(0, c.Ports.HTTP), max(0, c.Ports.HTTPS)
 	}
 	return out
+}
+
+// directoryUI serves the pages in a directory, and the built-in ones while that is missing.
+func directoryUI(dir string, log *slog.Logger) http.Handler {
+	if _, err := os.Stat(dir); err != nil {
+		log.Warn("serving the built-in web UI: create the directory, or replace -ui-dir or ui_config.dir with -ui", "err", err)
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		pages := httpapi.UI()
+		if _, err := os.Stat(dir); err == nil {
+			pages = http.StripPrefix("/ui/", http.FileServer(http.Dir(dir)))
+		}
+		pages.ServeHTTP(w, r)
+	})
 }
 
 // ownNames are the names by which clients know this host, and the zones that DNS on this host answers.

@@ -2,14 +2,17 @@ package daemon
 
 import (
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"berth/daemon/options"
+	"berth/httpapi"
 	"berth/internal/config"
 	"berth/internal/testkit/testutil"
 )
@@ -38,4 +41,24 @@ func TestSettings_HTTPAndDNS(t *testing.T) {
 	for name, want := range map[string]bool{"proxy.example": true, "n7": true, "*.corp.example": true, "*.alt.example": true, "*.lan": true, "*.here.example": true, "*.away.example": false, "*.": false} {
 		testutil.Equal(t, slices.Contains(names, name), want)
 	}
+}
+
+func TestSettings_AMissingUIDirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "dist")
+	var log strings.Builder
+	ui := httpConfig(loaded(t, "ui_dir: "+dir), slog.New(slog.NewTextHandler(&log, nil)), "id").UI
+	page := func(ui http.Handler) string {
+		rec := httptest.NewRecorder()
+		ui.ServeHTTP(rec, httptest.NewRequest("GET", "/ui/", nil))
+		return rec.Body.String()
+	}
+	testutil.Equal(t, page(ui), page(httpapi.UI()))
+	testutil.Equal(t, strings.Count(log.String(), "level=WARN"), 1)
+
+	testutil.NoError(t, os.Mkdir(dir, 0o700))
+	testutil.NoError(t, os.WriteFile(filepath.Join(dir, "index.html"), []byte("my own page"), 0o600))
+	testutil.Equal(t, page(ui), "my own page")
+	log.Reset()
+	httpConfig(loaded(t, "ui_dir: "+dir), slog.New(slog.NewTextHandler(&log, nil)), "id")
+	testutil.Equal(t, log.String(), "")
 }

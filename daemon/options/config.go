@@ -128,7 +128,7 @@ type HostDNS struct {
 // UI is about the web UI.
 type UI struct {
 	Enabled     *bool  `key:"enabled" unset:"only to this host" doc:"serve the web UI"`
-	Dir         string `key:"dir" doc:"directory that replaces the built-in web UI"`
+	Dir         string `key:"dir" doc:"directory that replaces the built-in web UI while it exists"`
 	ContentPath string `key:"content_path" initial:"/ui/" inert:"the web UI is at /ui/" doc:"accepted and ignored: the web UI is at /ui/"`
 }
 
