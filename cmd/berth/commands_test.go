@@ -269,8 +269,8 @@ func TestProgram(t *testing.T) {
 
 func TestEveryCommandHasHelp(t *testing.T) {
 	for _, s := range specs() {
-		if s.Synopsis == "" || !strings.Contains(s.HelpText(), "Usage: berth "+s.Name) {
-			t.Errorf("%s: synopsis %q, help %q", s.Name, s.Synopsis, s.HelpText())
+		if s.Synopsis == "" || !strings.Contains(s.HelpText(false), "Usage: berth "+s.Name) {
+			t.Errorf("%s: synopsis %q, help %q", s.Name, s.Synopsis, s.HelpText(false))
 		}
 	}
 	introduction, _, _ := strings.Cut(manual(), ".SH COMMANDS")
@@ -284,7 +284,7 @@ func TestHelp_OptionsNameOnlyTheCommandsOwnFlags(t *testing.T) {
 	otherCommand, flag := regexp.MustCompile("`[^`]*`"), regexp.MustCompile(`\s(-[a-z](?:-?\w)+)(?:[\s,;.:=)]|$)`)
 	checked := 0
 	for _, s := range specs() {
-		_, options, _ := strings.Cut(s.HelpText(), "\nOptions:")
+		_, options, _ := strings.Cut(s.HelpText(false), "\nOptions:")
 		for _, named := range flag.FindAllStringSubmatch(otherCommand.ReplaceAllString(options, ""), -1) {
 			checked++
 			if !strings.Contains(options, "\n  "+named[1]+"\n") {

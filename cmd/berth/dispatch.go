@@ -36,10 +36,11 @@ func parseCommandLine(words []string, known map[string]string) (l commandLine) {
 			l.uninstall = true
 		case "", "-v", "-version", "--version": // as the first word, invocation has made the command version of these
 		default:
+			l.verbose = l.verbose || word == "-verbose" || word == "--verbose"
 			switch {
 			case l.name != "":
 			case strings.HasPrefix(word, "-"):
-				l.flagsFirst, l.verbose = true, l.verbose || strings.TrimLeft(word, "-") == "verbose"
+				l.flagsFirst = true
 			case strings.Contains(word, " "):
 				return l
 			default:
@@ -99,7 +100,7 @@ func dispatch(e *cli.Env, l commandLine, known map[string]string) (int, error) {
 	s, isCommand := findSpec(l.name)
 	help := func() string {
 		if isCommand {
-			return s.HelpText() + "\n"
+			return s.HelpText(l.help && !l.verbose && e.Width() > 0) + "\n"
 		}
 		return groupHelp(l.name, known)
 	}

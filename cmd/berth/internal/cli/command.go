@@ -56,8 +56,8 @@ func Simple(shared func(*FlagSet), do func(*Env, []string) int) func() Action {
 // NoFlags adds no flag.
 func NoFlags(*FlagSet) {}
 
-// HelpText returns the usage line, the description and the options.
-func (s Spec) HelpText() string {
+// HelpText returns the usage line, the description and the options. A brief text omits those for the connection.
+func (s Spec) HelpText(brief bool) string {
 	a := s.New()
 	fs := NewFlagSet(s.Name, a)
 	var b strings.Builder
@@ -70,7 +70,7 @@ func (s Spec) HelpText() string {
 			b.WriteString("\n" + block("  ", text))
 		}
 	}
-	writeFlags(&b, fs)
+	writeFlags(&b, fs, brief)
 	return b.String()
 }
 
@@ -99,7 +99,7 @@ func UsageLine(s Spec) string {
 	return strings.Join(strings.Fields(s.Name+" [options] "+s.Args), " ")
 }
 
-func writeFlags(b *strings.Builder, fs *FlagSet) {
+func writeFlags(b *strings.Builder, fs *FlagSet, brief bool) {
 	var own, client []string
 	fs.VisitAll(func(f *flag.Flag) {
 		usage := f.Usage
@@ -107,12 +107,15 @@ func writeFlags(b *strings.Builder, fs *FlagSet) {
 			usage += fmt.Sprintf(" (default %s)", d)
 		}
 		line := "  -" + f.Name + "\n" + block("      ", usage)
-		if slices.Contains(fs.Shared, f.Name) {
-			client = append(client, line)
-		} else {
+		if !slices.Contains(fs.Shared, f.Name) {
 			own = append(own, line)
+		} else if !brief || f.Name == "datacenter" || f.Name == "stale" {
+			client = append(client, line)
 		}
 	})
+	if brief && fs.Client != nil {
+		client = append(client, "  Add -verbose to see -http-addr and the options for tokens and TLS.\n")
+	}
 	if len(own) > 0 {
 		fmt.Fprintf(b, "\nOptions:\n\n%s", strings.Join(own, ""))
 	}
@@ -135,7 +138,7 @@ func (s Spec) Run(outer *Env, args []string) int {
 	fs := NewFlagSet(s.Name, a)
 	words, err := s.Parse(fs, args)
 	if errors.Is(err, flag.ErrHelp) {
-		outer.Text(s.HelpText())
+		outer.Text(s.HelpText(false))
 		return 0
 	}
 	if err != nil {
