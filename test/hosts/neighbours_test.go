@@ -3,6 +3,7 @@
 package hosts
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -65,11 +66,17 @@ func behindFirewall(t *testing.T, h *lab.Host, name, enable string) {
 	h.Sh(enable + "\n" + installPackage)
 	out := h.Refuses("berth init -yes", "blocks the DNS queries of containers on docker0 and new networks", "# "+name)
 	lacks(t, strings.ReplaceAll(out, "# "+name, ""), "# ufw", "# nftables", "# iptables", "# firewalld")
+	blocks := regexp.MustCompile(`(?m)^    # .*\n(?:    .*\n)+`).FindAllString(out, -1)
+	if len(blocks) != 1 || !strings.Contains(blocks[0], "8301") {
+		t.Errorf("want one block that also admits other agents:\n%s", out)
+	}
 	h.Sh("test ! -e /etc/docker/daemon.json")
 	lacks(t, h.Sh("docker network ls; ip link"), "berth")
 	lacks(t, out, "source address") // which would not cover later networks
 	h.FollowRules(out)
-	lacks(t, h.Sh("berth init -yes"), "may keep")
+	again := h.Sh("berth init -yes")
+	lacks(t, again, "may keep")
+	testutil.Equal(t, strings.Contains(again, "commands for this host:\n    # "+name), true)
 	h.Sh("docker network create later")
 	h.Sh(inContainer + "glibc " + bothNames + "; " + inContainer + "--network later glibc " + bothNames)
 	lacks(t, h.Sh("berth host doctor"), "[warn]")

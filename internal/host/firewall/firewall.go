@@ -84,17 +84,37 @@ func Find(run Run) Set {
 func (s Set) Allow(rules ...Rule) string {
 	var lines []string
 	for _, f := range s {
-		first := len(lines)
 		for _, r := range rules {
 			for _, command := range f.commands(r) {
-				if line := "    " + command; !slices.Contains(lines, line) {
-					lines = append(lines, line)
-				}
+				lines = append(lines, "    # "+f.heading, "    "+command)
 			}
 		}
-		if len(lines) > first {
-			lines = slices.Insert(lines, first, "    # "+f.heading)
+	}
+	return Gather(strings.Join(lines, "\n"))
+}
+
+// notForShell is in the heading of lines that are no commands.
+const notForShell = "not for the shell"
+
+// Gather moves the results of Allow and ForwardForDocker in a text to its end, as one block with each line once.
+func Gather(text string) string {
+	var lines, headings []string
+	heading, commands := "", map[string][]string{}
+	for line := range strings.SplitSeq(text, "\n") {
+		switch {
+		case !strings.HasPrefix(line, "    "):
+			lines = append(lines, line)
+		case strings.HasPrefix(line, "    # "):
+			heading = line
+		case commands[heading] == nil:
+			headings, commands[heading] = append(headings, heading), []string{heading, line}
+		case !slices.Contains(commands[heading], line):
+			commands[heading] = append(commands[heading], line)
 		}
+	}
+	slices.SortStableFunc(headings, func(a, b string) int { return strings.Count(a, notForShell) - strings.Count(b, notForShell) })
+	for _, heading := range headings {
+		lines = append(lines, commands[heading]...)
 	}
 	return strings.Join(lines, "\n")
 }

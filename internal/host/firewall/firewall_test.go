@@ -182,3 +182,11 @@ func TestForwardForDocker(t *testing.T) {
 		testutil.Equal(t, ForwardForDocker(outputs(map[string]string{"iptables -w -S": rules})), "")
 	}
 }
+
+func TestGather(t *testing.T) {
+	const file = "    # nftables; " + notForShell + "\n"
+	testutil.Equal(t, Gather("\n  DNS:\n    # ufw\n    dns\n"+file+"    table\n    rule 1"+
+		"\n  services:\n    # ufw\n    dns\n    ports\n"+file+"    table\n    rule 2\n  forwarding:\n    # iptables\n    forward"),
+		"\n  DNS:\n  services:\n  forwarding:\n    # ufw\n    dns\n    ports\n    # iptables\n    forward\n"+file+"    table\n    rule 1\n    rule 2")
+	testutil.Equal(t, Gather(""), "")
+}

@@ -64,7 +64,7 @@ func findNftFile(chains []nftChain) (_ Set, others []nftChain) {
 		if own == nil {
 			continue
 		}
-		return Set{{"nftables; not for the shell: for later boots, add these lines at the end of " + name, func(r Rule) (lines []string) {
+		return Set{{"nftables; " + notForShell + ": for later boots, add these lines at the end of " + name, func(r Rule) (lines []string) {
 			for _, c := range own {
 				if statements := c.statements(r); statements != nil {
 					// This changes nothing, but keeps the file valid if the chain is renamed.

@@ -162,7 +162,10 @@ func (c *initCommand) Run(e *cli.Env, args []string) int {
 	}
 	local := *e
 	local.Ctx, local.Agent = ctx, result.Agent
-	status := c.offerInstall(&local)
+	status := c.offerInstall(&local, &result.Rules)
+	if result.Rules != "" {
+		e.SayLines(e.Stdout, "\nThe firewall commands for this host:\n"+result.Rules)
+	}
 	if result.Invites {
 		local.Ctx = e.Ctx // Ctrl-C at the question declines only that
 		status = max(status, invite(&local))
@@ -176,8 +179,8 @@ func catchSignals(ctx context.Context) (context.Context, context.CancelFunc) {
 	return signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 }
 
-// offerInstall makes berth the host's resolver, if the user wants that.
-func (c *initCommand) offerInstall(e *cli.Env) int {
+// offerInstall makes berth the host's resolver, if the user wants that. For rules, see install.Options.MoreRules.
+func (c *initCommand) offerInstall(e *cli.Env, rules *string) int {
 	const command = "berth host install"
 	switch _, err := os.Stat(hostdns.RecordFile); {
 	case e.Image != nil:
@@ -200,7 +203,7 @@ func (c *initCommand) offerInstall(e *cli.Env) int {
 	}
 	install := new(hostInstall)
 	cli.NewFlagSet("host install", install) // sets the defaults
-	install.o.Yes = true
+	install.o.Yes, install.o.MoreRules = true, rules
 	if install.install(e, nil) != 0 {
 		when := "When the error above is resolved"
 		if e.Ctx.Err() != nil {

@@ -43,7 +43,7 @@ func First(ctx context.Context, o Options) (Result, error) {
 		h.say("%s is a server of a secured cluster, at %s. Other hosts must reach %s.",
 			p.cfg.Node.Name, p.cfg.Addrs.Advertise, portcheck.Needed(p.cfg))
 		h.noteBackups(p)
-		h.ports().NoteFirewall(ctx, p.cfg)
+		result.Rules = h.ports().NoteFirewall(ctx, p.cfg)
 		h.ports().NoteExposure(p.cfg)
 	}
 	result.Invites = true

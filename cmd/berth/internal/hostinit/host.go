@@ -86,6 +86,7 @@ type Result struct {
 	Running bool           // false after a dry run, and while the user has to start the agent
 	Agent   *client.Client // with the token of root's commands, if Running
 	Invites bool           // the host is the first of its datacenter, so the others need a join token
+	Rules   string         // the firewall commands that admit other agents, for the caller to print
 }
 
 // host is this machine as it was found.

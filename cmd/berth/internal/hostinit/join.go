@@ -65,7 +65,7 @@ func Join(ctx context.Context, tokens []jointoken.Token, o Options) (Result, err
 	case p.federation != nil:
 		j.finishDatacenter(p)
 		h.noteBackups(p)
-		h.ports().NoteFirewall(ctx, p.cfg)
+		result.Rules = h.ports().NoteFirewall(ctx, p.cfg)
 		h.ports().NoteExposure(p.cfg)
 	default:
 		role := "client"

@@ -35,6 +35,8 @@ type Options struct {
 	DryRun   bool
 	Yes      bool
 
+	MoreRules *string // the caller's firewall commands, or nil; it is emptied if they are printed with the installation's
+
 	UserDomains    []string // of the containers' host names, for the modes that send only some domains to berth
 	AllUserDomains bool     // UserDomains is complete; otherwise those of an earlier installation stay
 

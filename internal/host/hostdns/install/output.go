@@ -17,5 +17,5 @@ func (p *plan) checkOutput(ctx context.Context) error {
 	if at, ok := p.containerListener(); ok && p.f.Docker0.IsValid() {
 		findings = append(findings, bridgeprobe.Examine(ctx, p.h, at, p.o.Domain).All()...)
 	}
-	return errors.New("queries would not reach berth, so the resolver was not changed." + remedies(findings) + "\nThen install again.")
+	return errors.New("queries would not reach berth, so the resolver was not changed." + p.inOneBlock(remedies("  ", findings)) + "\nThen install again.")
 }

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"strings"
 
+	"berth/internal/host/firewall"
 	"berth/internal/host/hostdns"
 	"berth/internal/host/hostdns/bridgeprobe"
 	"berth/internal/host/hostdns/hostfile"
@@ -29,20 +31,27 @@ func (p *plan) checkBridges(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return errInterrupted
 	}
-	stops := report.NoDNS()
 	for _, f := range report.All() {
-		switch {
-		case f.Fix == "":
+		if f.Fix == "" {
 			p.h.ReportStep(f.Level, "%s", f.Text)
-		case !stops:
-			p.note(f.Text + "; " + f.Fix)
 		}
 	}
-	if stops {
-		return errors.New("containers would have no DNS, so the resolver was not changed." + remedies(report.All()) +
+	if report.NoDNS() {
+		return errors.New("containers would have no DNS, so the resolver was not changed." + p.inOneBlock(remedies("  ", report.All())) +
 			"\nThen install again. Or leave containers as they are, with --no-docker.")
 	}
+	if notes, found := strings.CutPrefix(remedies("Note: ", report.All()), "\nNote: "); found {
+		p.note(p.inOneBlock(notes))
+	}
 	return nil
+}
+
+// inOneBlock ends advice with all firewall commands that this host needs.
+func (p *plan) inOneBlock(advice string) string {
+	if more := p.o.MoreRules; more != nil && *more != "" {
+		advice, *more = advice+"\n"+*more, ""
+	}
+	return firewall.Gather(advice)
 }
 
 // ContainerRules returns the firewall rules that an installation would ask for, each group with its reason, or "".
@@ -56,14 +65,14 @@ func ContainerRules(ctx context.Context, advertised netip.Addr) string {
 	if report.Requests == nil { // a failed query alone proves no firewall: the agent may not have port 53 yet
 		return ""
 	}
-	return remedies(report.All())
+	return remedies("  ", report.All())
 }
 
-// remedies returns an indented line for each finding that has a fix.
-func remedies(findings []hostdns.Finding) (text string) {
+// remedies returns a line with a prefix for each finding that has a fix.
+func remedies(prefix string, findings []hostdns.Finding) (text string) {
 	for _, f := range findings {
 		if f.Fix != "" {
-			text += "\n  " + f.Text + "; " + f.Fix
+			text += "\n" + prefix + f.Text + "; " + f.Fix
 		}
 	}
 	return text

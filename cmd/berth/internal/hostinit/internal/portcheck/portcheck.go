@@ -238,14 +238,17 @@ func (k Checker) Check(ctx context.Context, t jointoken.Token, c enroll.Cluster,
 	}
 	err = k.report(links, check.addr)
 	if err == nil && !slices.ContainsFunc(links, func(l *link) bool { return l.unasked == nil }) {
-		k.NoteFirewall(ctx, cfg)
+		if rules := k.NoteFirewall(ctx, cfg); rules != "" {
+			k.Say("%s", rules)
+		}
 	}
 	if err != nil && slices.ContainsFunc(links, func(l *link) bool { return len(l.inbound) > 0 }) {
 		if rules := k.firewallRules(ctx, cfg); rules != "" {
+			advice := "\nTo open them in this host's firewall, run\n" + rules
 			if more := install.ContainerRules(ctx, cfg.Addrs.Advertise); more != "" {
-				rules += "\nThis host's containers need rules too:" + more
+				advice = "\nThis host's containers need rules too:" + more + advice
 			}
-			return fmt.Errorf("%w\nTo open them in this host's firewall, run\n%s", err, rules)
+			return fmt.Errorf("%w%s", err, firewall.Gather(advice))
 		}
 	}
 	return err
@@ -361,11 +364,13 @@ func (k Checker) NoteExposure(cfg *options.Config) {
 	}
 }
 
-// NoteFirewall is for ports that no other host has tried.
-func (k Checker) NoteFirewall(ctx context.Context, cfg *options.Config) {
-	if rules := k.firewallRules(ctx, cfg); rules != "" {
-		k.Say("This host has a firewall. Unless it admits other agents already, run\n%s", rules)
+// NoteFirewall is for ports that no other host has tried. It announces firewallRules, and returns them.
+func (k Checker) NoteFirewall(ctx context.Context, cfg *options.Config) string {
+	rules := k.firewallRules(ctx, cfg)
+	if rules != "" {
+		k.Say("This host has a firewall. Unless it admits other agents already, run\nthe firewall commands below.")
 	}
+	return rules
 }
 
 // firewallRules returns the commands that open the agent's ports on this host, or "" if it has no firewall.
