@@ -66,9 +66,11 @@ func behindFirewall(t *testing.T, h *lab.Host, name, enable string) {
 	h.Sh(enable + "\n" + installPackage)
 	out := h.Refuses("berth init -yes", "blocks the DNS queries of containers on docker0 and new networks", "# "+name)
 	lacks(t, strings.ReplaceAll(out, "# "+name, ""), "# ufw", "# nftables", "# iptables", "# firewalld")
-	blocks := regexp.MustCompile(`(?m)^    # .*\n(?:    .*\n)+`).FindAllString(out, -1)
-	if len(blocks) != 1 || !strings.Contains(blocks[0], "8301") {
-		t.Errorf("want one block that also admits other agents:\n%s", out)
+	h.Sh("berth init -yes 2>/dev/null | grep 8301")
+	screen := h.Refuses("NO_COLOR=1 script -qec 'stty cols 200 rows 40; berth init -yes' /dev/null </dev/null")
+	blocks := regexp.MustCompile(`(?m)^    # .*\n(?:    .*\n)+`).FindAllString(screen, -1)
+	if len(blocks) != 1 || !strings.Contains(blocks[0], "8301") || !strings.Contains(blocks[0], "169.254.53.1") {
+		t.Errorf("want one block that admits containers and other agents:\n%s", screen)
 	}
 	h.Sh("test ! -e /etc/docker/daemon.json")
 	lacks(t, h.Sh("docker network ls; ip link"), "berth")

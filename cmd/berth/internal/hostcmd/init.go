@@ -198,12 +198,13 @@ func (c *initCommand) offerInstall(e *cli.Env, rules *string) int {
 		e.Printf("\nTo make berth the resolver of this host and its containers, run\n\n  %s", command)
 		return 0
 	}
-	if !e.Brief() {
-		e.Printf("")
-	}
 	install := new(hostInstall)
 	cli.NewFlagSet("host install", install) // sets the defaults
-	install.o.Yes, install.o.MoreRules = true, rules
+	if install.o.Yes = true; e.Brief() {
+		install.o.MoreRules = rules // a script finds them on stdout, even beside an error
+	} else {
+		e.Printf("")
+	}
 	if install.install(e, nil) != 0 {
 		when := "When the error above is resolved"
 		if e.Ctx.Err() != nil {

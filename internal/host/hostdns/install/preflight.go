@@ -49,7 +49,7 @@ func (p *plan) checkBridges(ctx context.Context) error {
 // inOneBlock ends advice with all firewall commands that this host needs.
 func (p *plan) inOneBlock(advice string) string {
 	if more := p.o.MoreRules; more != nil && *more != "" {
-		advice, *more = advice+"\n"+*more, ""
+		advice, *more = advice+"\nThese commands do that, and admit other agents:\n"+*more, ""
 	}
 	return firewall.Gather(advice)
 }
