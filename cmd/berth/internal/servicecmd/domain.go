@@ -93,8 +93,9 @@ func (*domainListCommand) Run(e *cli.Env, _ []string) int {
 	for i, d := range list {
 		listed[i] = listedDomain{d, slices.DeleteFunc(slices.Clone(names), func(n listedName) bool { return !d.Has(n.Name) })}
 	}
-	e.Result(listed)
-	noteNoProof(e, list...)
+	if e.Result(listed); e.Width() > 0 {
+		noteNoProof(e, list...)
+	}
 	return 0
 }
 
