@@ -192,6 +192,8 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 		api := h.source(berth.SourceAPI)
 		if old := api.services.get(id); old != nil {
 			h.log.Warn("two saved services have the same ID; register the removed one under another ID", "kept", id, "removed", old.def.ID)
+			api.deleteChecksOf(old.def.ID) // their keys sort before those of services
+			h.source(sourceMaintenance).deleteChecksOf(old.def.ID)
 		}
 		api.setService(w)
 		services.add(id)

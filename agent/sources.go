@@ -135,6 +135,15 @@ func (s *source) deleteCheck(id string) {
 	}
 }
 
+// deleteChecksOf removes the checks of a service with exactly this spelling.
+func (s *source) deleteChecksOf(serviceID string) {
+	for id := range s.byService.get(serviceID) {
+		if s.checks.get(id).def.ServiceID == serviceID {
+			s.deleteCheck(id)
+		}
+	}
+}
+
 // deleteService removes a service from the set and from the journal.
 func (s *source) deleteService(w *wantedService) {
 	s.services.remove(w.def.ID)

@@ -189,6 +189,11 @@ func TestSpelling_AJournalWithBoth(t *testing.T) {
 			testutil.NoError(s, j.Set(keyService+id, svc(id, 80)))
 			testutil.NoError(s, j.Set(keyCheck+check.ID, check))
 		}
+		disk := hourlyTTL()
+		disk.ID, disk.Name, disk.ServiceID = "disk", "disk", "API"
+		testutil.NoError(s, j.Set(keyCheck+disk.ID, disk))
+		drain := berth.CheckDefinition{ID: berth.ServiceMaintenancePrefix + "API", Name: "drain", ServiceID: "API", Passive: true}
+		testutil.NoError(s, j.Set(keyMaintenance+drain.ID, drain))
 		testutil.NoError(s, j.Close())
 
 		s.restart()

@@ -190,6 +190,9 @@ func (e *Election) lose(next *outcome, c, win claim, now time.Time) {
 	case len(win.def.Checks) > 0:
 		graceEnd, l.reason = next.holders[servicename.Fold(id)].since.Add(stopGrace), labels.ReasonReplaced
 	}
+	if id != win.def.ID {
+		l.detail += "; IDs ignore case, so give one of them another SERVICE_ID or container name"
+	}
 	if now.Before(graceEnd) {
 		if next.graceEnd.IsZero() || graceEnd.Before(next.graceEnd) {
 			next.graceEnd = graceEnd

@@ -110,6 +110,7 @@ func TestElect_IgnoresCaseAsTheCatalogDoes(t *testing.T) {
 
 	set, _ = e.Elect(all, result(next, berth.StatusPassing), true, noon)
 	testutil.Equal(t, []string{set[0].ID, set[0].Checks[0].Status}, []string{"API", berth.StatusPassing})
-	reason, _, _ := e.Loss("old", &old.Defs[0])
+	reason, detail, _ := e.Loss("old", &old.Defs[0])
 	testutil.Equal(t, reason, labels.ReasonReplaced)
+	testutil.Equal(t, detail, "container next has this service ID; IDs ignore case, so give one of them another SERVICE_ID or container name")
 }
