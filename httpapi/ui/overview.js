@@ -54,7 +54,7 @@ function subtitle() {
   const hosts = count(fleet.hosts.length, 'host') + (sites > 1 ? ` in ${sites} datacenters` : '');
   const share = `${healthy.toLocaleString('en')} of ${instances} on ${hosts}`;
   return [
-    fleet.instances.length > 0 && `${share} ${healthy === 1 ? 'is' : 'are'} healthy.`,
+    fleet.instances.length > 0 && `${share} ${[healthy, fleet.instances.length].includes(1) ? 'is' : 'are'} healthy.`,
     pending.length > 0 && `Waiting for ${names(pending)}.`,
     partial && 'You see only what your token may read.',
   ].filter(Boolean).join(' ');
