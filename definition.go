@@ -84,6 +84,7 @@ type ContainerReport struct {
 	Checks    []string `json:",omitempty"`
 	Named     []string `json:",omitempty"` // the service names that its labels or variables ask for
 	Misspelt  []string `json:",omitempty"` // those of Hints that are about a misspelt key
+	Meant     []string `json:",omitempty"` // the service names in keys that are misspelt
 	Unusable  []string `json:",omitempty"` // those of Hints that are about a setting without effect
 
 	Exported       []string `json:",omitempty"` // names of the variables that have become metadata

@@ -70,7 +70,7 @@ func (r *Registrator) report(rec *record, sharedNames map[string]bool) berth.Con
 		s := &rec.lifetime().settings
 		rep.Reason, rep.Detail, rep.Network = s.Reason, cmp.Or(s.Detail, rec.phase.critical()), s.Network
 		rep.Dropped, rep.Hints = append(rep.Dropped, s.Dropped...), append(rep.Hints, s.Hints...)
-		rep.Named, rep.Misspelt, rep.Unusable = s.Named, s.Misspelt, s.Unusable
+		rep.Named, rep.Misspelt, rep.Meant, rep.Unusable = s.Named, s.Misspelt, s.Meant, s.Unusable
 		rep.Exported, rep.PassedOver = s.Exported, s.PassedOver
 		if rep.Naming = s.Naming; s.Naming != nil && sharedNames[s.Naming.Name] {
 			rep.Naming = cmp.Or(s.Naming.Qualified, s.Naming)

@@ -20,6 +20,16 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 	engine.Pause(runContainer(engine, "nap-1", "81", "SERVICE_NAME=nap"))
 	loop := runContainer(engine, "loop-1", "82", "SERVICE_NAME=loop")
 	runContainer(engine, "typo-1", "83", "SERVICE_NAEM=typo")
+	engine.Pause(runContainer(engine, "pg-db-1", "84", "SERVICE_NAME=postgres"))
+	many := enginetest.Container{Name: "many-1", Labels: map[string]string{"SERVICE_NAME": "many"}, Ports: map[string][]enginetest.Binding{}}
+	for n := range 5 {
+		port := listening(t)
+		if n == 4 {
+			port = testutil.FreePort(t)
+		}
+		many.Ports[fmt.Sprint(80+n, "/tcp")] = []enginetest.Binding{{HostIP: "0.0.0.0", HostPort: fmt.Sprint(port)}}
+	}
+	engine.Run(many)
 	var ports []string
 	for n := range 20 {
 		ports = append(ports, fmt.Sprint(7000+n, "/tcp"))
@@ -29,11 +39,13 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 	}
 	a.awaitOutput("loop", "catalog", "services")
 	engine.Die(loop, 3, true)
-	a.awaitProblems(problems.KindCrash, problems.KindServiceDown, problems.KindMisspeltLabel, problems.KindUnregistered, problems.KindUnregistered)
+	a.awaitProblems(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDown, problems.KindMisspeltLabel, problems.KindUnregistered, problems.KindUnregistered)
 
 	for arg, c := range map[string]struct{ cause, step string }{
 		"nap":              {"paused", "Run `docker unpause nap-1` on n1."},
 		"nap-1":            {"paused", "Run `docker unpause nap-1` on n1."},
+		"db":               {"paused", "Run `docker unpause pg-db-1` on n1."},
+		"many-1":           {"does not listen on this port", ""},
 		"loop":             {"exited with code 3", "Read `docker logs loop-1` on n1."},
 		"LOOP":             {"exited with code 3", "Read `docker logs loop-1` on n1."},
 		"typo-1":           {"did you mean SERVICE_NAME?", "docker compose up -d"},
@@ -54,7 +66,19 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 			result{stdout: words}.mustNotSay(t, detail)
 		}
 	}
+	a.run("explain", "other").mustNotSay(t, "misspelt")
 	testutil.Equal(t, strings.Count(a.run("explain", "range-1").stdout, "(not-published)"), 21)
+}
+
+func TestExplain_ReplicasThatFailDifferently(t *testing.T) {
+	t.Parallel()
+	h := startWaitHost(t, "")
+	h.compose("shop-app-1", "unhealthy")
+	h.engine.Pause(h.compose("shop-app-2", "healthy"))
+	h.awaitOutput("2 of 2 instances", "doctor")
+	h.awaitOutput("paused", "instances", "web")
+	screen := strings.Join(strings.Fields(onTerminal(t, "explain web", append(h.environ(), noColour)...)), " ")
+	testutil.Equal(t, []int{strings.Count(screen, "paused"), strings.Count(screen, ": db is down")}, []int{1, 1})
 }
 
 func TestWait_SaysTheCauseAtOnce(t *testing.T) {
@@ -93,7 +117,10 @@ func TestWait_SaysTheCauseAtOnce(t *testing.T) {
 func TestWait_IsPatientWithAContainerThatStarts(t *testing.T) {
 	t.Parallel()
 	h := startWaitHost(t, "")
-	id := h.compose("shop-app-1", "starting")
+	h.engine.Run(enginetest.Container{Name: "other", Exposed: []string{"80/tcp"}, Labels: map[string]string{"SERVICE_NAEM": "other"}})
+	h.awaitProblems(problems.KindMisspeltLabel)
+	h.wait("-timeout", "1500ms", "web").mustNotSay(t, "still waiting")
+	id := h.compose("shop-app-1", "unhealthy") // as is a program that does not listen yet
 	r := h.wait("-timeout", "1500ms", id)
 	r.mustNotSay(t, "still waiting")
 	waited, err := time.ParseDuration(regexp.MustCompile(`after (\S+):`).FindStringSubmatch(r.stderr)[1])

@@ -85,7 +85,7 @@ func containerProblem(node string, c *berth.ContainerReport, overdue func(string
 		service = c.Ports[i].Service
 	}
 	if len(c.Misspelt) > 0 {
-		return Problem{Kind: KindMisspeltLabel, Service: service, Why: labels}
+		return Problem{Kind: KindMisspeltLabel, Service: service, Services: c.Meant, Why: labels}
 	}
 	if why, remedy := whyUnregistered(node, c); why != "" {
 		return Problem{Kind: KindUnregistered, Service: c.Named[0], Why: strings.TrimSuffix(excerpt(why)+"; "+labels, "; "), Remedy: remedy}

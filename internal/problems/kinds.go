@@ -202,7 +202,7 @@ var (
 		openWhile: "a service's container has [crashed](#crashes) or failed to start"})
 	kindFailedStart = declare("crash/start", row{severity: Warning,
 		what:   "Container $container failed to start on $node",
-		remedy: "Repair what Docker's error names. " + crashRemedy + " To start it, run `docker start $container` on $node."})
+		remedy: "Repair what Docker's error names. Then run `docker start $container` on $node, or else `berth doctor -dismiss $id`."})
 	KindServiceLost = declare("service-lost", row{severity: Warning, dismissible: true,
 		what:      "$node has lost the registration of $service",
 		remedy:    "If you no longer need it there, run `berth doctor -dismiss $id`.",

@@ -22,7 +22,7 @@ type Problem struct {
 	Container  string `json:",omitempty"`
 	// Nodes are the hosts that Why names, besides Node.
 	Nodes []string `json:",omitempty"`
-	// Services are all those that What counts, for the kinds about a proxy's names.
+	// Services are the names that What counts for a proxy, or those that misspelt labels were meant to give.
 	Services []string `json:",omitempty"`
 	// Down are the services that the problem leaves without a healthy instance.
 	Down        []string `json:",omitempty"`

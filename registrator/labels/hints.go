@@ -74,6 +74,9 @@ func (s *settings) correct(st *setting, why string, meant suggestion) {
 	text := st.from() + ": " + s.suggest(st, why, meant)
 	s.hint(text)
 	s.misspelt = append(s.misspelt, text)
+	if _, field, _ := parseKey(meant.name); field == "name" {
+		s.meantNames = append(s.meantNames, cut(meant.value, maxHintedName))
+	}
 }
 
 // reject notes that the value of a key has no effect, with the label or variable that has it. Values that may be secrets

@@ -153,6 +153,7 @@ type settings struct {
 	dropped     []string // what has no effect, and why
 	hints       []string // what is probably not as meant
 	misspelt    []string // those of hints that are about a key
+	meantNames  []string // the values of those that are meant to be a name
 	ineffective []string // see unusable
 	noted       map[string]bool
 	reported    map[string]bool       // by setting.from

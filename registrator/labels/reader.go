@@ -66,6 +66,7 @@ type Result struct {
 	Network        string   // whose address is registered, and why this network
 	Dropped        []string // settings that have no effect, and why
 	Hints          []string // what is probably not as meant: misspelt keys, changed names
+	Meant          []string // the service names in keys that are misspelt
 	Misspelt       []string // those of Hints that are about a misspelt key
 	Unusable       []string // those of Hints that are about a setting without effect
 	Named          []string // the service names that settings ask for, whether or not they are registered
@@ -130,7 +131,7 @@ func (r *Reader) Read(c *Container, network *Networking, host Host) Result {
 	b.out.Named, b.out.Listeners = b.askedNames(), b.listeners()
 	b.reportProxied()
 	out, keys := b.out, b.keys
-	out.Misspelt, out.Unusable = keys.misspelt, keys.ineffective
+	out.Misspelt, out.Meant, out.Unusable = keys.misspelt, keys.meantNames, keys.ineffective
 	out.Exported, out.PassedOver = variableNames(keys.exported), variableNames(keys.passedOver)
 	if out.Reason == reasonExplicit && len(out.Misspelt) == 0 {
 		out.Naming = b.naming(func(changed *Container) Result { return read(changed, nil).out })

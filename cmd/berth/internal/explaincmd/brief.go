@@ -10,48 +10,65 @@ import (
 	"berth/internal/text/plain"
 )
 
-// maxBrief is how many services of one name a terminal shows. Of more, as with a range of ports, it shows one.
+// maxBrief is how many services of one name get an entry each on a terminal. More, as of a range of ports, share a table.
 const maxBrief = 3
 
-// beginBriefly prints the outages that concern the name, as `berth doctor` and the notifications have them. It returns how
-// many services are to follow.
-func (m *nameMatch) beginBriefly(section func()) (services int) {
-	m.outages = m.causes(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDegraded,
-		problems.KindHostSilent, problems.KindHostMissing, problems.KindHostCheck)
-	for _, p := range m.outages {
+// briefScreen is what the brief form has collected.
+type briefScreen struct {
+	outages []problems.Problem // with which it has begun
+	table   serviceurl.Report  // the instances of services that share a table
+	probes  [][]probe
+}
+
+// beginBriefly prints the outages that concern the name, as `berth doctor` and the notifications have them.
+func (m *nameMatch) beginBriefly(section func()) {
+	if len(m.explained) == 0 { // their instances stand in for the details of the containers
+		for _, r := range m.containers {
+			m.addServicesOf(r)
+		}
+	}
+	for _, p := range m.causes(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDegraded,
+		problems.KindHostSilent, problems.KindHostMissing, problems.KindHostCheck, problems.KindDockerUnreachable) {
+		if slices.ContainsFunc(m.outages, func(said problems.Problem) bool { return said.Remedy == p.Remedy }) {
+			continue // another service of the same container
+		}
+		m.outages = append(m.outages, p)
 		section()
 		field(m.e, "Problem", p.What)
 		field(m.e, "Why", p.Why)
 		field(m.e, "Remedy", p.Remedy)
 	}
 	m.trace.print(m.e, section)
-	if len(m.explained) > maxBrief {
-		return 1
-	}
-	return len(m.explained)
 }
 
-// endBriefly prints what the outages and the first services have left unsaid.
-func (m *nameMatch) endBriefly(section func(), services int) {
+// endBriefly prints what the outages and the services' entries have left unsaid.
+func (m *nameMatch) endBriefly(section func()) {
+	if len(m.probes) > 0 {
+		section()
+		field(m.e, "Services", strings.Join(m.explained[:maxBrief], ", ")+" and more. Name one for its URL.")
+		printInstances(m.e, &m.table, m.probes, m.outages)
+	}
 	crashed := func(r located) bool {
 		return slices.ContainsFunc(m.outages, func(p problems.Problem) bool { return r.Reason != "" && m.isOf(p, r) })
 	}
-	printContainersBriefly(m.e, section, slices.DeleteFunc(slices.Clone(m.containers), crashed), services > 0)
-	if others := m.explained[services:]; len(others) > 0 {
-		section()
-		field(m.e, "Note", "The name means more services, such as "+strings.Join(others[:maxBrief], ", ")+". Name one for its URL.")
-	}
+	printContainersBriefly(m.e, section, slices.DeleteFunc(slices.Clone(m.containers), crashed), len(m.explained) > 0)
 }
 
 // printBrief prints how to call a service, then its instances, then what there is to act on.
-func (m *nameMatch) printBrief(r *serviceurl.Report, probes [][]probe, v verdict) {
+func (m *nameMatch) printBrief(section func(), r *serviceurl.Report, probes [][]probe, v verdict) {
+	if len(m.explained) > maxBrief {
+		m.table.Instances, m.probes = append(m.table.Instances, r.Instances...), append(m.probes, probes...)
+		return
+	}
+	section()
 	e, host := m.e, r.Clients[len(r.Clients)-1]
-	refuted := v.failed && v.URL == "" // that verdict follows the connections which have failed
+	said := v.URL == "" && r.Healthy == 0 && len(m.outages) > 0
+	refuted := v.URL == "" && v.failed && !said // that verdict follows the connections which have failed
 	switch {
+	case said:
+		field(e, "Service", r.Name)
 	case refuted:
 		field(e, "A records", strings.Join(host.A, ", "))
-	case r.Healthy == 0 && v.URL == "" && len(m.outages) > 0:
-		field(e, "Service", r.Name)
 	case len(v.urls) > 1:
 		field(e, "URL", v.urls[0])
 		fields(e, "Also at", v.urls[1:])

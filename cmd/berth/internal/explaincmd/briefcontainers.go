@@ -14,6 +14,7 @@ import (
 // remark on the others. besideServices says that tables of instances already have the registered ones.
 func printContainersBriefly(e *cli.Env, section func(), containers []located, besideServices bool) {
 	var alike [][]located
+	var registered []located
 	var remarks notes
 	for _, r := range containers {
 		for _, text := range r.portFaults() {
@@ -27,17 +28,17 @@ func printContainersBriefly(e *cli.Env, section func(), containers []located, be
 			alike[i] = append(alike[i], r)
 		case r.Reason != "":
 			alike = append(alike, []located{r})
+		case !besideServices:
+			registered = append(registered, r)
 		default:
-			if !besideServices {
-				section()
-				field(e, "Container", r.place())
-				field(e, "State", containerState(r.ContainerReport))
-				field(e, "Services", plain.Some(r.services(), few, plain.Line))
-			}
-			for _, text := range r.remarks(besideServices) {
+			for _, text := range r.remarks() {
 				remarks.add(text, r.place())
 			}
 		}
+	}
+	if len(registered) > 0 {
+		section()
+		explainAll(e, registered)
 	}
 	for _, group := range alike {
 		section()
@@ -80,13 +81,12 @@ func (r located) hints() []string {
 }
 
 // remarks are those on a container that is registered.
-func (r located) remarks(besideServices bool) (texts []string) {
+func (r located) remarks() []string {
 	failing := func(p berth.PortReport) bool { return p.Status == berth.StatusCritical }
-	said := r.Detail == r.State || (besideServices && slices.ContainsFunc(r.Ports, failing))
-	if r.Detail != "" && !said {
-		texts = append(texts, r.Detail)
+	if r.Detail == "" || slices.ContainsFunc(r.Ports, failing) { // its check says as much
+		return r.hints()
 	}
-	return append(texts, r.hints()...)
+	return append(r.hints(), r.Detail)
 }
 
 func (r located) services() (names []string) {
@@ -101,12 +101,16 @@ func (r located) services() (names []string) {
 // portFaults has a text for each reason, besides the container's own, for which ports are not registered by mistake.
 func (r located) portFaults() []string {
 	var faults notes
+	try := map[string]string{} // that of the last port
 	for _, p := range r.Ports {
 		if p.Reason != "" && p.Reason != r.Reason && !p.OnPurpose {
-			faults.add(strings.TrimSpace(cmp.Or(p.Title, p.Reason)+". "+p.Remedy), p.Port)
+			text := strings.TrimSpace(cmp.Or(p.Title, p.Reason) + ". " + p.Remedy)
+			if faults.add(text, p.Port); p.Try != "" {
+				try[text] = " Try: " + p.Try
+			}
 		}
 	}
 	return plain.Each(faults, func(n note) string {
-		return "not registered: " + plain.Some(n.who, few, plain.Line) + ". " + n.text
+		return "not registered: " + plain.Some(n.who, few, plain.Line) + ". " + n.text + try[n.text]
 	})
 }

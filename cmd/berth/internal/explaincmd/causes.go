@@ -32,16 +32,16 @@ func (m *nameMatch) causes(kinds ...problems.Kind) []problems.Problem {
 func (m *nameMatch) concerns(p problems.Problem) bool {
 	meant := func(name string) bool { return strings.EqualFold(name, m.name) || slices.Contains(m.explained, name) }
 	switch {
-	case meant(p.Service), slices.ContainsFunc(p.Down, meant):
-		return true
-	case p.Kind == problems.KindMisspeltLabel && p.Service == "" && m.empty(): // that label may have the name
+	case meant(p.Service), slices.ContainsFunc(p.Down, meant), slices.ContainsFunc(p.Services, meant):
 		return true
 	case p.Container != "":
 		named := !m.serviceOnly && p.Container == m.name
 		return named || slices.ContainsFunc(m.containers, func(r located) bool { return m.isOf(p, r) })
 	}
 	onItsHost := func(x *berth.HealthEntry) bool { return x.Node.Name == p.Node }
-	return p.Service == "" && slices.ContainsFunc(m.explained, func(s string) bool { return slices.ContainsFunc(m.services[s], onItsHost) })
+	hasInstance := slices.ContainsFunc(m.explained, func(s string) bool { return slices.ContainsFunc(m.services[s], onItsHost) })
+	hasContainer := slices.ContainsFunc(m.containers, func(r located) bool { return r.node == p.Node })
+	return p.Service == "" && p.Node != "" && (hasInstance || hasContainer)
 }
 
 func (m *nameMatch) isOf(p problems.Problem, r located) bool {
@@ -53,8 +53,11 @@ func accountsFor(p problems.Problem, in serviceurl.Instance) bool {
 	if p.Container != "" {
 		return p.Node == in.Node && p.Container == in.ContainerName
 	}
-	fails := in.State == choice.Failing || in.State == choice.Lost
-	return fails && (p.Node == in.Node || slices.Contains(p.Nodes, in.Node))
+	if in.State == choice.Lost {
+		return p.Node == in.Node && p.IsAbsence()
+	}
+	_, output, _ := strings.Cut(in.Unhealthy, ": ") // a problem has the output of only one instance's check
+	return in.State == choice.Failing && strings.Contains(p.Why, ": "+output)
 }
 
 func inOneLine(p problems.Problem) string {
@@ -80,7 +83,7 @@ func (m *nameMatch) whyAbsent() []string {
 }
 
 // startTime is how long a check may fail because its program has only just started.
-const startTime = 10 * time.Second
+const startTime = time.Minute
 
 // sayCauses prints the problems that concern the subject of `berth wait`, each once. said has the IDs of those that it has printed.
 func sayCauses(e *cli.Env, seen sighting, said map[string]bool) {
@@ -99,7 +102,7 @@ func sayCauses(e *cli.Env, seen sighting, said map[string]bool) {
 	}
 	for _, p := range m.causes(problems.KindMisspeltLabel, problems.KindUnregistered, problems.KindOverdue, problems.KindCrash,
 		problems.KindServiceDown, problems.KindServiceDegraded, problems.KindHostSilent, problems.KindHostMissing) {
-		mayBeStarting := p.Container == "" && time.Since(p.Since) < startTime
+		mayBeStarting := p.Container == "" && !p.IsAbsence() && time.Since(p.Since) < startTime
 		if !said[p.ID] && !mayBeStarting {
 			said[p.ID] = true
 			e.Errorf("Note: still waiting. %s", inOneLine(p))

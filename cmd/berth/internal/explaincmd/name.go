@@ -25,6 +25,7 @@ const maxExplained = 8
 // nameMatch is what the argument of `berth explain` stands for. The rules are those of `berth wait`.
 type nameMatch struct {
 	*catalogLook
+	briefScreen
 	containers []located
 	trace      *hostTrace                  // nil unless a container has the argument as a host name
 	explained  []string                    // the services
@@ -32,7 +33,6 @@ type nameMatch struct {
 	complete   bool                        // the name is explained without the containers of further hosts
 	hidden     bool                        // ACLs may hide a service of this name
 	resolved   map[string]berth.Resolution // see askDNS
-	outages    []problems.Problem          // those with which the brief form has begun
 	err        error                       // the first that may have left something out
 }
 
@@ -105,11 +105,11 @@ func (m *nameMatch) print(arg string, containersErr error) {
 			e.Errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
 		}
 	}
-	section, shown := sections(e), maxExplained
+	section := sections(e)
 	var crashes []problems.Problem
 	if e.Brief() {
-		shown = m.beginBriefly(section)
-		defer m.endBriefly(section, shown)
+		m.beginBriefly(section)
+		defer m.endBriefly(section)
 	} else {
 		m.trace.print(e, section)
 		for _, r := range m.containers {
@@ -127,14 +127,17 @@ func (m *nameMatch) print(arg string, containersErr error) {
 		field(e, "Note", arg+" may lead to only some of these instances: "+seeResolve(arg)+".")
 	}
 	var services []explainedService
-	for _, service := range m.explained[:min(len(m.explained), shown)] {
-		section()
-		services = append(services, m.explainService(service))
+	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
+		services = append(services, m.explainService(section, service))
 	}
 	result := newExplanation(m.containers, services)
 	result.Host, result.Crashes, result.DNS = m.trace, crashes, m.noteDecision(arg, services)
 	e.Result(result)
-	if more := len(m.explained) - maxExplained; more > 0 && shown == maxExplained {
+	all := len(m.explained)
+	for _, r := range m.containers { // addServicesOf has stopped early
+		all = max(all, len(r.services()))
+	}
+	if more := all - maxExplained; len(m.explained) > maxExplained {
 		e.Errorf("Warning: %d more services are not shown; name one of them", more)
 	}
 }

@@ -376,7 +376,7 @@ func (l *catalogLook) localContainers(isService bool) (list []candidate, err err
 		case i >= 0 && c.compose && isService && c.state == "running" && reports[i].OnPurpose &&
 			reports[i].State == c.state: // an unrelated project uses the name too
 		case c.state != "running":
-			list = append(list, candidate{name: c.name, faults: []string{c.whyStopped()}})
+			list = append(list, candidate{name: c.name, faults: c.whyStopped()})
 		case i < 0:
 			list = append(list, candidate{name: c.name,
 				faults: []string{"the agent has not seen the container: run `berth health`"}})

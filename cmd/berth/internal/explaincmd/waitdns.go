@@ -66,7 +66,7 @@ func (c *waitCommand) lookInDNS(e *cli.Env) (seen sighting, err error) {
 // dnsFaults says why DNS does not have a container. Other hosts may have one of the same name.
 func (c *waitCommand) dnsFaults(e *cli.Env, container localContainer) ([]string, error) {
 	if container.state != "running" {
-		return []string{container.whyStopped()}, nil
+		return container.whyStopped(), nil
 	}
 	name := container.name + ".container." + c.domain
 	targets, err := c.targets(e, name)

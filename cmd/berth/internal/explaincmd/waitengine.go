@@ -34,11 +34,12 @@ type localContainer struct {
 	compose    bool         // the name is that of its Compose service
 }
 
-func (c localContainer) whyStopped() string {
+func (c localContainer) whyStopped() []string {
+	faults := []string{"the container is " + c.state + ": " + cmp.Or(c.startError, "see `docker logs`")}
 	if c.state == "paused" {
-		return "the container is paused: run `docker unpause " + plain.Operand(c.name) + "`"
+		faults = append(faults, "run `docker unpause "+plain.Operand(c.name)+"`")
 	}
-	return "the container is " + c.state + ": " + cmp.Or(c.startError, "see `docker logs`")
+	return faults
 }
 
 // openWaitEngine returns nil if there is no engine, or the user may not ask it.
