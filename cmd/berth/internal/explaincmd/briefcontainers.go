@@ -91,7 +91,7 @@ func (r located) remarks() []string {
 
 func (r located) services() (names []string) {
 	for _, p := range r.Ports {
-		if p.Reason == "" && !slices.Contains(names, p.Service) {
+		if p.Reason == "" && p.Service != "" && !slices.Contains(names, p.Service) {
 			names = append(names, p.Service)
 		}
 	}

@@ -51,7 +51,7 @@ func (m *nameMatch) isOf(p problems.Problem, r located) bool {
 // accountsFor reports whether a problem says why an instance fails.
 func accountsFor(p problems.Problem, in serviceurl.Instance) bool {
 	if p.Container != "" {
-		return p.Node == in.Node && p.Container == in.ContainerName
+		return p.Node == in.Node && p.Container == in.ContainerName && in.State != choice.Drained
 	}
 	if in.State == choice.Lost {
 		return p.Node == in.Node && p.IsAbsence()
