@@ -69,7 +69,7 @@ func publishLike(s *berth.ServiceInstance, inside string) (binding, advice strin
 		return strings.TrimPrefix(binding, ":"), advice
 	}
 	return "${PRIVATE_IP:?}:" + binding,
-		" Put PRIVATE_IP=ADDRESS into the file .env beside it, with the host's address from berth members." + advice
+		" On each host, put PRIVATE_IP into the file .env beside it, with berth address -env." + advice
 }
 
 // composeNetwork returns the lines that join the network of an instance's address, if this host has that network.
