@@ -52,9 +52,10 @@ function subtitle() {
   const instances = count(fleet.instances.length, 'instance');
   const sites = fleet.datacenters.length;
   const hosts = count(fleet.hosts.length, 'host') + (sites > 1 ? ` in ${sites} datacenters` : '');
+  const verb = healthy === 1 || fleet.instances.length === 1 ? 'is' : 'are';
   const share = `${healthy.toLocaleString('en')} of ${instances} on ${hosts}`;
   return [
-    fleet.instances.length > 0 && `${share} ${[healthy, fleet.instances.length].includes(1) ? 'is' : 'are'} healthy.`,
+    fleet.instances.length > 0 && `${share} ${verb} healthy.`,
     pending.length > 0 && `Waiting for ${names(pending)}.`,
     partial && 'You see only what your token may read.',
   ].filter(Boolean).join(' ');

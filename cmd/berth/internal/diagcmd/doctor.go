@@ -109,7 +109,7 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	return 0
 }
 
-// printNotes prints what is worth knowing, and no fault of a cluster that works.
+// printNotes prints the problems that a working cluster may have, in the lines that scripts of 0.6.0 know.
 func printNotes(e *cli.Env, notes []problems.Problem) {
 	var unproven []string
 	for _, p := range notes {
