@@ -193,7 +193,7 @@ func (s scene) doctor(h *host) []problems.Problem {
 	if health, err := h.AutopilotHealth(); err == nil {
 		facts.Autopilot = &health
 	}
-	list := problems.Evaluate(&facts).Problems
+	list := slices.DeleteFunc(problems.Evaluate(&facts).Problems, failsOnPurpose)
 	problems.Sort(list)
 	return list
 }

@@ -67,8 +67,11 @@ func (dc *datacenter) problemsAt(leader *host) ([]problems.Problem, error) {
 	}
 	monitor := problems.NewMonitor(dc.name, leader.Name, monitored{leader.Store, leader}, all, store.NewQueries(leader.Store))
 	result, err := monitor.Current(dc.t.Context())
-	return result.Problems, err
+	return slices.DeleteFunc(result.Problems, failsOnPurpose), err
 }
+
+// failsOnPurpose matches the proofs that wireNames has every host fail.
+func failsOnPurpose(p problems.Problem) bool { return p.Kind == problems.KindRouteUnproven }
 
 // tellsTheTruth returns nil if each name that DNS leaves empty has a problem, and no problem names a healthy subject.
 func (dc *datacenter) tellsTheTruth() error {
