@@ -49,6 +49,9 @@ func (p Problem) WithoutNodes() Problem {
 	return p
 }
 
+// Title returns What without the host that follows a container's title, because scripts match the commands' lines.
+func (p Problem) Title() string { return strings.TrimSuffix(p.What, " (on "+p.Node+")") }
+
 // HasKind reports whether the list has a problem of that kind.
 func HasKind(list []Problem, kind Kind) bool {
 	return slices.ContainsFunc(list, func(p Problem) bool { return p.Kind == kind })

@@ -42,7 +42,7 @@ func dismiss(e *cli.Env, name string, all diagnosis) int {
 	if err := e.Agent.In(p.Datacenter).Health().Dismiss(e.Ctx, p); err != nil {
 		return e.Errorf("Error: %v", err)
 	}
-	e.Printf("Dismissed: %s", p.What)
+	e.Printf("Dismissed: %s", p.Title())
 	return 0
 }
 
@@ -50,7 +50,7 @@ func dismiss(e *cli.Env, name string, all diagnosis) int {
 func dismissUnlisted(e *cli.Env, name string, partial bool) int {
 	dismissed, _ := tryDismissed(e)
 	if found := named(dismissed, name); len(found) > 0 {
-		e.Printf("Already dismissed: %s", found[0].What)
+		e.Printf("Already dismissed: %s", found[0].Title())
 		return 0
 	}
 	if partial {
@@ -93,7 +93,7 @@ func undismiss(e *cli.Env, name string) int {
 		if err := e.Agent.Health().Undismiss(e.Ctx, p.ID); err != nil && !client.HasStatus(err, http.StatusNotFound) {
 			return e.Errorf("Error: %v", err)
 		}
-		e.Printf("No longer dismissed: %s", p.What)
+		e.Printf("No longer dismissed: %s", p.Title())
 	}
 	return 0
 }
@@ -109,7 +109,7 @@ func listDismissed(e *cli.Env) int {
 	}
 	rows := [][]string{{"ID", "Node", "Dismissed", "Warning"}}
 	for _, p := range list {
-		rows = append(rows, []string{p.ID, cmp.Or(p.Node, "-"), cli.ShortTime(p.Since, time.Now()), p.What})
+		rows = append(rows, []string{p.ID, cmp.Or(p.Node, "-"), cli.ShortTime(p.Since, time.Now()), p.Title()})
 	}
 	e.Table(rows)
 	return 0

@@ -203,7 +203,10 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 			e.Printf("")
 		}
 		severity := strings.ToUpper(p.Severity)
-		e.Say(e.Stdout, plain.Line(fmt.Sprintf("%s in %s: %s", severity, p.Datacenter, p.What)), severity)
+		e.Say(e.Stdout, plain.Line(fmt.Sprintf("%s in %s: %s", severity, p.Datacenter, p.Title())), severity)
+		if p.Title() != p.What {
+			e.Paragraph("  host    ", p.Node)
+		}
 		age := max(0, now.Sub(p.Since)).Round(time.Second)
 		remedy := []string{p.Remedy}
 		if p.Kind == problems.KindFirewall { // a line for each command

@@ -215,7 +215,7 @@ func (o *overview) printProblems(e *statusScreen) {
 			p.What = p.Datacenter + ": " + p.What
 		}
 		severity := strings.ToUpper(p.Severity)
-		e.statusLine(severity, p.What, severity)
+		e.statusLine(severity, p.Title(), severity)
 	}
 	if more := len(o.Problems) - e.problems; more > 0 {
 		e.Printf("  and %d more", more)
