@@ -161,8 +161,12 @@ func TestLive_Doctor_Labels(t *testing.T) {
 		problems.KindUnregistered, problems.KindUnregistered)
 	a.run("doctor").mustSay(t, hasProblems,
 		"The unlabelled container db has joined the service db", "did you mean SERVICE_8080_NAME?")
-	const entry = "WARNING in dc1: Container shop has a misspelt label\n  host    n1\n"
-	testutil.Equal(t, strings.Contains(a.run("doctor").stdout, entry), true)
+	for _, lines := range []string{
+		"WARNING in dc1: Container shop has a misspelt label\n",
+		"create the container again.\n          With Compose, run `docker compose up -d` on n1.\n  host    n1\n",
+	} {
+		testutil.Equal(t, strings.Contains(a.run("doctor").stdout, lines), true)
+	}
 	a.awaitOutput("A label is misspelt", "explain", "shop")
 }
 

@@ -4,6 +4,7 @@ package problems
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -51,6 +52,16 @@ func (p Problem) WithoutNodes() Problem {
 
 // Title returns What without the host that follows a container's title, because scripts match the commands' lines.
 func (p Problem) Title() string { return strings.TrimSuffix(p.What, " (on "+p.Node+")") }
+
+var closingCommand = regexp.MustCompile(" (With Compose, run|Try) `")
+
+// AdviceAndCommand splits the command off the Remedy of a container's labels, for the same reason.
+func (p Problem) AdviceAndCommand() (advice, command string) {
+	if at := closingCommand.FindStringIndex(p.Remedy); at != nil && p.Container != "" {
+		return p.Remedy[:at[0]], p.Remedy[at[0]+1:]
+	}
+	return p.Remedy, ""
+}
 
 // HasKind reports whether the list has a problem of that kind.
 func HasKind(list []Problem, kind Kind) bool {

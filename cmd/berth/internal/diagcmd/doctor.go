@@ -204,11 +204,12 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 		}
 		severity := strings.ToUpper(p.Severity)
 		e.Say(e.Stdout, plain.Line(fmt.Sprintf("%s in %s: %s", severity, p.Datacenter, p.Title())), severity)
-		if p.Title() != p.What {
-			e.Paragraph("  host    ", p.Node)
-		}
 		age := max(0, now.Sub(p.Since)).Round(time.Second)
-		remedy := []string{p.Remedy}
+		advice, command := p.AdviceAndCommand()
+		remedy, host := []string{advice}, ""
+		if p.Title() != p.What {
+			host = p.Node
+		}
 		if p.Kind == problems.KindFirewall { // a line for each command
 			remedy = strings.Split(p.Remedy, "\n")
 		}
@@ -217,6 +218,8 @@ func printProblems(e *cli.Env, list []problems.Problem, now time.Time) {
 			{"why", p.Why},
 			{"down", strings.Join(p.Down, ", ")},
 			{"remedy", remedy[0]},
+			{"", command},
+			{"host", host},
 		} {
 			if row[1] != "" {
 				e.Paragraph(fmt.Sprintf("  %-7s ", row[0]), row[1])
