@@ -232,14 +232,13 @@ releases: ## the data, interfaces and upgrades of earlier releases, built from t
 RACE = $(filter-out ./internal/arch ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
 	grep -rlE --include='*.go' --exclude-dir=testdata '^\s*go |\.Go\b|httptest\.|testcluster\.|AfterFunc|sync\.|atomic\.' \
 	registrator store agent dnsproxy httpapi internal daemon cmd/berth))))) ./test/sim
-# The skipped tests run in `make unit`. In RACE_MOVES a server changes its address: raft 1.8.0 then writes a peer's ID that
-# it reads without its lock (updateLastAppended), and Go cannot suppress a single report. The others are slow and sequential.
-RACE_MOVES := AllServersRestartWithNewAddresses|ServerNewIP|AtAnothersFormerAddress|^TestSchedule$$
 # These take longest under the race detector, and the daemon's simulations run the same agents and stores.
 RACE_LONG := ./cmd/berth ./cmd/berth/internal/hostinit ./store ./test/sim
 RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
-RACE_SKIP := $(RACE_MOVES)|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
-RACETEST = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -timeout 20m -parallel 4
+# These are slow and sequential, and run in `make unit`.
+RACE_SKIP := ^TestSchedule$$|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
+RACETEST = CGO_ENABLED=1 GORACE='atexit_sleep_ms=0 suppressions="$(CURDIR)/test/race.supp"' \
+	$(GOTEST) -race -timeout 20m -parallel 4
 # With two processors, the timers of a simulation can crash the race detector (go.dev/issue/78156). It needs only one to find
 # unordered accesses. RACE_DIRECT keeps them all, since its sockets are read directly only with several.
 RACE_SINGLE := -exec 'env GOMAXPROCS=1'
