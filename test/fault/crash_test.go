@@ -5,6 +5,7 @@ package fault
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -31,11 +32,15 @@ const (
 	traceEnv = "BERTH_FAULT_TRACE"
 )
 
+// The copies run side by side, with one node ID and on ports that the kernel picks. If one got the address and port of the
+// original, the others would take it for that, and refuse to start as its clones.
+const originalAddr, copyAddr = "127.0.0.2", "127.0.0.1"
+
 // crashConfig is a server that makes snapshots, removes old entries and begins new files of its log again and again.
-func crashConfig(dir string) store.Config {
+func crashConfig(dir, addr string) store.Config {
 	return store.Config{
 		Logger: slog.New(slog.DiscardHandler), NodeName: "n1", DataDir: filepath.Join(dir, "data"), Server: true, BootstrapExpect: 1,
-		Net:  store.NetConfig{BindAddr: "127.0.0.1", WANPort: -1},
+		Net:  store.NetConfig{BindAddr: addr, WANPort: -1},
 		Raft: store.RaftConfig{SegmentBytes: 8 << 10, SnapshotThreshold: 8, SnapshotInterval: 20 * time.Millisecond, TrailingLogs: 4},
 
 		HoldTimeout: patience(7 * time.Second), // the first write waits for the election
@@ -43,8 +48,8 @@ func crashConfig(dir string) store.Config {
 }
 
 // serving runs f with a store that leads.
-func serving(dir string, f func(context.Context, *store.Store) error) error {
-	s, err := store.New(crashConfig(dir))
+func serving(dir, addr string, f func(context.Context, *store.Store) error) error {
+	s, err := store.New(crashConfig(dir, addr))
 	if err != nil {
 		return err
 	}
@@ -55,10 +60,7 @@ func serving(dir string, f func(context.Context, *store.Store) error) error {
 	defer end()
 	err = f(work, s)
 	cancel()
-	if rerr := <-done; err == nil {
-		err = rerr
-	}
-	return err
+	return errors.Join(<-done, err) // a store that could not start has no leader either
 }
 
 const savedKeys, laterKeys, lastKeys = 20, 10, 10
@@ -69,7 +71,7 @@ func crashServer(dir string) error {
 	if err != nil {
 		return err
 	}
-	return serving(dir, func(ctx context.Context, s *store.Store) error {
+	return serving(dir, originalAddr, func(ctx context.Context, s *store.Store) error {
 		put := func(name string, n int) error {
 			for i := range n {
 				key := fmt.Sprintf("%s/%02d", name, i)
@@ -106,7 +108,7 @@ func afterCrash(dir string) error {
 		return nil // it was killed before it did anything
 	}
 	notes := strings.Fields(string(b))
-	return serving(dir, func(ctx context.Context, s *store.Store) error {
+	return serving(dir, copyAddr, func(ctx context.Context, s *store.Store) error {
 		if _, err := s.KVApply(ctx, berth.KVOp{Verb: berth.KVSet, Entry: berth.KVEntry{Key: "new"}}); err != nil {
 			return fmt.Errorf("it takes no writes: %w", err)
 		}
