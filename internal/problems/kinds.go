@@ -202,7 +202,7 @@ var (
 		openWhile: "a service's container has [crashed](#crashes) or failed to start"})
 	kindFailedStart = declare("crash/start", row{severity: Warning,
 		what:   "Container $container failed to start on $node",
-		remedy: "Repair what Docker's error names. Then run `docker start $container` on $node, or else `berth doctor -dismiss $id`."})
+		remedy: "Repair what Docker's error names. " + crashRemedy + " Try `docker start $container` on $node."})
 	KindServiceLost = declare("service-lost", row{severity: Warning, dismissible: true,
 		what:      "$node has lost the registration of $service",
 		remedy:    "If you no longer need it there, run `berth doctor -dismiss $id`.",
@@ -220,7 +220,7 @@ var (
 		openWhile: "a container asks for a name and does not get it"})
 	KindOverdue = declare("deregistered", row{severity: Warning, topic: "container",
 		what:      "Container $container keeps failing its check (on $node)",
-		remedy:    "Read `docker logs $container` on $node. Repair the container. It is registered again when the check passes.",
+		remedy:    "Repair the container. It is registered again when the check passes. Try `docker logs $container` on $node.",
 		openWhile: "a container's check has failed beyond `SERVICE_CHECK_DEREGISTER_AFTER`"})
 	KindNameCollision = declare("name-collision", row{severity: Warning, topic: "collision",
 		what: "The unlabelled container $container has joined the service $service (on $node)",

@@ -54,3 +54,16 @@ func TestKinds_AContainersProblemNamesItsHost(t *testing.T) {
 		testutil.Equal(t, strings.HasSuffix(p.What, " (on b)"), true)
 	}
 }
+
+func TestNextStep_FollowsTheReleasedRemedy(t *testing.T) {
+	for kind, want := range map[Kind][]string{
+		KindOverdue: {"Repair the container. It is registered again when the check passes.", "Try `docker logs web-1` on n1."},
+		kindFailedStart: {
+			"Repair what Docker's error names. Start or replace the container, or run `berth doctor -dismiss crash-ca978112ca`.",
+			"Try `docker start web-1` on n1.",
+		},
+	} {
+		advice, command := kind.New(Problem{Node: "n1", Container: "web-1"}, "A").AdviceAndCommand()
+		testutil.Equal(t, []string{advice, command}, want)
+	}
+}

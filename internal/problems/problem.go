@@ -55,7 +55,7 @@ func (p Problem) Title() string { return strings.TrimSuffix(p.What, " (on "+p.No
 
 var closingCommand = regexp.MustCompile(" (With Compose, run|Try) `")
 
-// AdviceAndCommand splits the command off the Remedy of a container's labels, for the same reason.
+// AdviceAndCommand splits the command off the Remedy of a container, for the same reason.
 func (p Problem) AdviceAndCommand() (advice, command string) {
 	if at := closingCommand.FindStringIndex(p.Remedy); at != nil && p.Container != "" {
 		return p.Remedy[:at[0]], p.Remedy[at[0]+1:]
