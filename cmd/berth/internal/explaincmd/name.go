@@ -174,9 +174,9 @@ func (m *nameMatch) resolve() {
 func (m *nameMatch) empty() bool { return len(m.containers)+len(m.explained) == 0 }
 
 func (m *nameMatch) addServicesOf(r located) {
-	for _, p := range r.Ports {
-		if p.Service != "" && p.Reason == "" && len(m.explained) <= maxExplained {
-			m.addService(p.Service)
+	for _, service := range r.services() {
+		if len(m.explained) <= maxExplained {
+			m.addService(service)
 		}
 	}
 }

@@ -200,7 +200,8 @@ func (c *initCommand) offerInstall(e *cli.Env, rules *string) int {
 	}
 	install := new(hostInstall)
 	cli.NewFlagSet("host install", install) // sets the defaults
-	if install.o.Yes = true; e.Brief() {
+	install.o.Yes = true
+	if e.Brief() {
 		install.o.MoreRules = rules // a script finds them on stdout, even beside an error
 	} else {
 		e.Printf("")

@@ -93,7 +93,8 @@ func (*domainListCommand) Run(e *cli.Env, _ []string) int {
 	for i, d := range list {
 		listed[i] = listedDomain{d, slices.DeleteFunc(slices.Clone(names), func(n listedName) bool { return !d.Has(n.Name) })}
 	}
-	if e.Result(listed); e.Width() > 0 {
+	e.Result(listed)
+	if e.Width() > 0 {
 		noteNoProof(e, list...)
 	}
 	return 0
