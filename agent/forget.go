@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"berth"
@@ -37,19 +38,37 @@ func (h *host) forget(d *berth.Deregistration) error {
 }
 
 func (h *host) deregisterService(id string) error {
-	if h.services.get(id) == nil && !h.source(berth.SourceAPI).respelt.get(keyService+id) {
-		return berth.ErrUnknownService
+	for _, s := range h.sources {
+		if w := s.services.get(id); w != nil {
+			s.noteSpellings(keyService, w.def.ID, id)
+		}
+	}
+	if h.services.get(id) == nil {
+		return h.unlessRespelt(keyService+id, berth.ErrUnknownService)
 	}
 	h.dropService(id)
 	return nil
 }
 
 func (h *host) deregisterCheck(id string) error {
-	if h.checks.get(id) == nil && !h.source(berth.SourceAPI).respelt.get(keyCheck+id) {
-		return berth.ErrUnknownCheck
+	for _, s := range h.sources {
+		if w := s.checks.get(id); w != nil {
+			s.noteSpellings(keyCheck, w.def.ID, id)
+		}
+	}
+	if h.checks.get(id) == nil {
+		return h.unlessRespelt(keyCheck+id, berth.ErrUnknownCheck)
 	}
 	h.dropCheck(id)
 	return nil
+}
+
+// unlessRespelt returns the error, unless the ID has had several spellings: clients may deregister each of them.
+func (h *host) unlessRespelt(key string, unknown error) error {
+	if slices.ContainsFunc(h.sources, func(s *source) bool { return s.spellings.get(key) != nil }) {
+		return nil
+	}
+	return unknown
 }
 
 // dropService removes a service. What the API registered is deleted; what docker or config wants under the same ID is

@@ -152,7 +152,7 @@ func (h *host) openJournals() (err error) {
 
 func (h *host) loadRegistrations() {
 	services, checks := idSet{}, idSet{}
-	h.registrations.Entries(func(key string, value []byte) {
+	h.registrations.Replay(func(key string, value []byte) {
 		if err := h.loadEntry(key, value, services, checks); err != nil {
 			h.log.Error("saved registration cannot be used and is ignored", "key", key, "err", err)
 		}
@@ -191,9 +191,8 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 		}
 		api := h.source(berth.SourceAPI)
 		if old := api.services.get(id); old != nil {
-			h.log.Warn("two saved services have the same ID; register the removed one under another ID", "kept", id, "removed", old.def.ID)
-			api.deleteChecksOf(old.def.ID) // their keys sort before those of services
-			h.source(sourceMaintenance).deleteChecksOf(old.def.ID)
+			h.log.Warn("two saved services have the same ID; if you need both, register the ignored one under another ID",
+				"registered", id, "ignored", old.def.ID, "service", old.row.Name, "address", old.row.Address, "port", old.row.Port)
 		}
 		api.setService(w)
 		services.add(id)

@@ -26,8 +26,8 @@ type source struct {
 	replaced  bool // Replace was called since the start
 	services  idMap[*wantedService]
 	checks    idMap[*wantedCheck]
-	byService idIndex     // service ID -> IDs in checks
-	respelt   idMap[bool] // keyService or keyCheck + an ID that has had two spellings, so that it may be deregistered twice
+	byService idIndex // service ID -> IDs in checks
+	spellings idIndex // keyService or keyCheck + an ID -> its spellings, if it has had several; the journal may have each
 
 	// dropped are entries that a user deregistered, by "service:<id>" or "check:<id>", with their owner then. They are
 	// not registered again until that owner has gone.
@@ -75,7 +75,7 @@ func (h *host) source(name string) *source {
 		services:  idMap[*wantedService]{},
 		checks:    idMap[*wantedCheck]{},
 		byService: newIndex(),
-		respelt:   idMap[bool]{},
+		spellings: newIndex(),
 		dropped:   map[string]string{},
 	}
 	h.sources = append(h.sources, s)
@@ -92,11 +92,26 @@ func (s *source) rank() int {
 	return len(ranking)
 }
 
-// setService puts w into the set. Another spelling of its ID leaves the journal, where it has another key.
+// noteSpellings remembers two spellings of an ID, if they differ. kind is keyService or keyCheck.
+func (s *source) noteSpellings(kind, one, other string) {
+	if one != other {
+		s.spellings.add(kind+one, one)
+		s.spellings.add(kind+one, other)
+	}
+}
+
+// unsave removes all spellings of an ID from the journal, where their keys begin with prefix.
+func (s *source) unsave(prefix, kind, id string) {
+	s.journal.Remove(prefix + id)
+	for other := range s.spellings.get(kind + id) {
+		s.journal.Remove(prefix + other)
+	}
+}
+
+// setService puts w into the set.
 func (s *source) setService(w *wantedService) {
-	if old := s.services.get(w.def.ID); old != nil && old.def.ID != w.def.ID {
-		s.deleteService(old)
-		s.respelt.set(keyService+w.def.ID, true)
+	if old := s.services.get(w.def.ID); old != nil {
+		s.noteSpellings(keyService, old.def.ID, w.def.ID)
 	}
 	s.services.set(w.def.ID, w)
 }
@@ -107,10 +122,7 @@ func (s *source) setCheck(id string, w *wantedCheck) bool {
 		if old.bundled == w.bundled && reflect.DeepEqual(old.def, w.def) {
 			return false
 		}
-		if old.def.ID != id {
-			s.deleteCheck(id)
-			s.respelt.set(keyCheck+id, true)
-		}
+		s.noteSpellings(keyCheck, old.def.ID, id)
 		s.byService.remove(old.def.ServiceID, old.def.ID)
 	}
 	s.checks.set(id, w)
@@ -129,18 +141,9 @@ func (s *source) deleteCheck(id string) {
 	}
 	switch s.name {
 	case berth.SourceAPI:
-		s.journal.Remove(keyCheck + id)
+		s.unsave(keyCheck, keyCheck, id)
 	case sourceMaintenance:
-		s.journal.Remove(keyMaintenance + id)
-	}
-}
-
-// deleteChecksOf removes the checks of a service with exactly this spelling.
-func (s *source) deleteChecksOf(serviceID string) {
-	for id := range s.byService.get(serviceID) {
-		if s.checks.get(id).def.ServiceID == serviceID {
-			s.deleteCheck(id)
-		}
+		s.unsave(keyMaintenance, keyCheck, id)
 	}
 }
 
@@ -148,7 +151,7 @@ func (s *source) deleteChecksOf(serviceID string) {
 func (s *source) deleteService(w *wantedService) {
 	s.services.remove(w.def.ID)
 	if s.name == berth.SourceAPI {
-		s.journal.Remove(keyService + w.def.ID)
+		s.unsave(keyService, keyService, w.def.ID)
 	}
 }
 

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"berth"
-	"berth/agent/journal"
-	"berth/internal/datadir"
 	"berth/internal/testkit/testutil"
 )
 
@@ -175,31 +173,45 @@ func TestSpelling_OnlyAsTheCatalogFolds(t *testing.T) {
 	})
 }
 
-// 0.6.0 has saved each spelling under a key of its own.
-func TestSpelling_AJournalWithBoth(t *testing.T) {
-	withSpellings(t, func(s *spellings) {
-		s.register("other")
-		s.stop()
-		path := datadir.ServiceJournal.In(s.dir).Path
-		j, err := journal.Open(path, true, s.cfg.Logger)
-		testutil.NoError(s, err)
-		for _, id := range []string{"api", "API"} {
-			check := hourlyTTL()
-			check.ID, check.Name, check.ServiceID = "service:"+id, "ttl", id
-			testutil.NoError(s, j.Set(keyService+id, svc(id, 80)))
-			testutil.NoError(s, j.Set(keyCheck+check.ID, check))
-		}
-		disk := hourlyTTL()
-		disk.ID, disk.Name, disk.ServiceID = "disk", "disk", "API"
-		testutil.NoError(s, j.Set(keyCheck+disk.ID, disk))
-		drain := berth.CheckDefinition{ID: berth.ServiceMaintenancePrefix + "API", Name: "drain", ServiceID: "API", Passive: true}
-		testutil.NoError(s, j.Set(keyMaintenance+drain.ID, drain))
-		testutil.NoError(s, j.Close())
+func TestSpelling_EachMayBeDeregisteredAfterARestart(t *testing.T) {
+	for _, ids := range [][]string{{"API", "api"}, {"api", "API"}} {
+		withSpellings(t, func(s *spellings) {
+			for _, id := range ids {
+				s.register(id, hourlyTTL())
+			}
+			s.restart()
+			s.has(ids[1] + " service:" + ids[1] + "=critical")
+			for _, id := range ids {
+				testutil.NoError(s, s.DeregisterCheck(s.Context(), "service:"+id))
+			}
+			s.restart()
+			s.has(ids[1])
+			for _, id := range ids {
+				testutil.NoError(s, s.DeregisterService(s.Context(), id))
+			}
+			s.restart()
+			s.has("")
+			s.host.registrations.Entries(func(key string, _ []byte) { s.Errorf("%s is still saved", key) })
+		})
+	}
+}
 
-		s.restart()
-		s.has("api other service:api=critical")
-		testutil.NoError(s, s.DeregisterService(s.Context(), "API"))
-		s.restart()
-		s.has("other")
-	})
+// The registrator passes on only the winner of two containers.
+func TestSpelling_EachOfAFileOrAContainerMayBeDeregistered(t *testing.T) {
+	for source, defs := range map[string][]berth.ServiceDefinition{
+		berth.SourceConfig: {{ID: "API", Name: "web", Check: hourlyTTL()}, {ID: "api", Name: "web", Check: hourlyTTL()}},
+		berth.SourceDocker: {owned("api", "o1", hourlyTTL())},
+	} {
+		for _, ids := range [][]string{{"API", "api"}, {"api", "API"}, {"api", "api"}} {
+			withSpellings(t, func(s *spellings) {
+				s.replace(source, defs...)
+				testutil.NoError(s, s.DeregisterCheck(s.Context(), "service:"+ids[0]))
+				testutil.Equal(s, s.DeregisterCheck(s.Context(), "service:"+ids[1]) == nil, ids[0] != ids[1])
+				s.has("api")
+				testutil.NoError(s, s.DeregisterService(s.Context(), ids[0]))
+				testutil.Equal(s, s.DeregisterService(s.Context(), ids[1]) == nil, ids[0] != ids[1])
+				s.has("")
+			})
+		}
+	}
 }

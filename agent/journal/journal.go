@@ -5,6 +5,7 @@
 package journal
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -34,6 +35,8 @@ type Journal struct {
 	idle      sync.Cond         // signalled when a flush ends
 	file      file              // used only by the goroutine that flushes
 	live      map[string][]byte // key -> its line in the file
+	order     map[string]uint64 // key -> the value of kept after its last change
+	kept      uint64            // counts the calls of keep
 	liveBytes int               // sum of the lines in live
 	buf       []byte            // lines that are not written yet
 	seq       uint64            // number of the last change in buf
@@ -50,7 +53,7 @@ var errClosed = errors.New("journal is closed")
 // Open reads the journal at path, if there is one. With durable, each Commit waits for fsync; without, changes survive
 // the end of the process but not a power cut. A journal of a newer format is an error.
 func Open(path string, durable bool, log *slog.Logger) (*Journal, error) {
-	j := &Journal{log: log, file: file{path: path, durable: durable}, live: map[string][]byte{}}
+	j := &Journal{log: log, file: file{path: path, durable: durable}, live: map[string][]byte{}, order: map[string]uint64{}}
 	j.idle.L = &j.mu
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -102,28 +105,36 @@ func (j *Journal) load(data []byte) (bad int) {
 // keep makes line the newest one of key.
 func (j *Journal) keep(key string, line []byte) {
 	j.liveBytes += len(line) - len(j.live[key])
-	j.live[key] = line
+	j.kept++
+	j.live[key], j.order[key] = line, j.kept
 }
 
 func (j *Journal) forget(key string) {
 	j.liveBytes -= len(j.live[key])
 	delete(j.live, key)
+	delete(j.order, key)
 }
 
 // Entries calls f for every key, in order.
-func (j *Journal) Entries(f func(key string, value []byte)) {
+func (j *Journal) Entries(f func(key string, value []byte)) { j.visit(strings.Compare, f) }
+
+// Replay calls f for every key, in the order of their last changes.
+func (j *Journal) Replay(f func(key string, value []byte)) { j.visit(j.byChange, f) }
+
+func (j *Journal) byChange(a, b string) int { return cmp.Compare(j.order[a], j.order[b]) }
+
+func (j *Journal) visit(compare func(a, b string) int, f func(key string, value []byte)) {
 	if j == nil {
 		return
 	}
 	j.mu.Lock()
 	entries := make([]entry, 0, len(j.live))
-	for _, line := range j.live {
-		if e, ok := parseLine(line); ok {
+	for _, key := range slices.SortedFunc(maps.Keys(j.live), compare) {
+		if e, ok := parseLine(j.live[key]); ok {
 			entries = append(entries, e)
 		}
 	}
 	j.mu.Unlock()
-	slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.Key, b.Key) })
 	for _, e := range entries {
 		f(e.Key, e.Value)
 	}
@@ -252,7 +263,7 @@ func (j *Journal) flush() error {
 
 // image is the content of a file that has only the map; the caller holds mu.
 func (j *Journal) image() []byte {
-	keys := slices.Sorted(maps.Keys(j.live))
+	keys := slices.SortedFunc(maps.Keys(j.live), j.byChange)
 	b := append(make([]byte, 0, len(header)+j.liveBytes), header...)
 	for _, k := range keys {
 		b = append(b, j.live[k]...)

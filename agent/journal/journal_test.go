@@ -44,6 +44,22 @@ func TestJournal_Reopen_HasWhatWasCommitted(t *testing.T) {
 	testutil.Equal(t, st.Mode().Perm(), os.FileMode(0o600)) // it may hold tokens
 }
 
+func TestJournal_Replay_KeepsTheOrderOfChanges(t *testing.T) {
+	for _, rewrite := range []bool{false, true} {
+		path := filepath.Join(t.TempDir(), "journal")
+		j := openTest(t, path)
+		for _, key := range []string{"a", "c", "b", "a"} {
+			j.rewrite = rewrite
+			testutil.NoError(t, j.Set(key, 1))
+			testutil.NoError(t, j.Commit())
+		}
+		var keys string
+		openTest(t, path).Replay(func(key string, _ []byte) { keys += key })
+		testutil.Equal(t, keys, "cba")
+		testutil.Equal(t, content(j), "a=1 b=1 c=1")
+	}
+}
+
 func TestJournal_Damage_IsSetAside(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
