@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"berth"
@@ -32,4 +33,24 @@ func TestDoctor_KeepsNotesOutOfItsResult(t *testing.T) {
 		"Note: the proxy has not served x.lan on a, y.lan on b, z.lan on a. `berth explain NAME` says why.\n"
 	testutil.Equal(t, agent.ask(t, "doctor"), result{stdout: "No problems.\n", stderr: notes})
 	testutil.Equal(t, agent.ask(t, "doctor", "-format=json"), result{stdout: "[]\n", stderr: notes})
+}
+
+func TestDoctor_HasItsNotesUnderALeaderOf060(t *testing.T) {
+	const server = `"Status": 1, "Tags": {"role": "consul", "id": `
+	responses := map[string]string{
+		"GET /v1/health/problems":        `[]`,
+		"GET /v1/catalog/datacenters":    `["dc1"]`,
+		"GET /v1/catalog/service/consul": `[{"Node": "s1"}]`,
+		"GET /v1/catalog/services":       `{"x.lan": []}`,
+		"GET /v1/health/service/x.lan": fmt.Sprintf(`[{"Node": {"Node": "a"}, "Service": {"ID": "x", "Service": "x.lan",
+			"Meta": {%q: "https", %q: %q, %q: "it sends 404"}}}]`, proxied.MetaScheme, proxied.MetaProof, proxied.Unserved, proxied.MetaUnproven),
+		"GET /v1/operator/autopilot/state": `{"Leader": "1", "Voters": ["1"], "Servers": {"1": {"Name": "s1", "Healthy": true}}}`,
+		"GET /v1/agent/members":            `[{"Name": "s1", ` + server + `"1"}}, {"Name": "s4", ` + server + `"4"}}]`,
+	}
+	const notes = "Note: the server s4 runs, but has no vote. If this lasts, run `berth health` there.\n" +
+		"Note: the proxy has not served x.lan on a. `berth explain NAME` says why.\n"
+	testutil.Equal(t, newFakeAgent(t, responses).ask(t, "doctor"), result{stdout: "No problems.\n", stderr: notes})
+
+	responses["GET /v1/catalog/service/consul"] = `[]` // a newer leader has left them out because they are dismissed
+	testutil.Equal(t, newFakeAgent(t, responses).ask(t, "doctor"), result{stdout: "No problems.\n"})
 }

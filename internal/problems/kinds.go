@@ -338,7 +338,7 @@ var (
 	KindNoVote = declare("no-vote", row{severity: Warning, advice: true, note: true,
 		what:      "The server $node has no vote",
 		remedy:    "If this lasts, run `berth health` there.",
-		openWhile: "a server other than a read replica has run for 30 s without a vote; a [note](#notes)"})
+		openWhile: "a server other than a read replica runs without a vote, except in its first 30 s in raft; a [note](#notes)"})
 	KindStrayVote = declare("stray-vote", row{severity: Warning, advice: true, note: true,
 		what:      "Datacenter $datacenter has a vote without a server",
 		openWhile: "a vote belongs to no host, and some failure tolerance is left; a [note](#notes)"})

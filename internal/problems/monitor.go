@@ -163,11 +163,11 @@ func (m *Monitor) Current(ctx context.Context) (Result, error) {
 	}
 	facts.Nodes, facts.Reports, facts.Now = fleet.Nodes, m.reports.of(nodes), time.Now()
 	m.result = Evaluate(facts)
-	m.result.Problems, m.result.nodes = facts.withVotes(m.result.Problems), fleet.Nodes
+	m.result.Problems, m.result.nodes = facts.WithVotes(m.result.Problems), fleet.Nodes
 	reuse := max(Interval, time.Duration(len(fleet.Nodes))*reusePerNode)
 	m.expires, m.result.kept, m.result.changed = facts.Now.Add(reuse), facts.Now.Add(reuse/changeSpeedup), changed
 	m.firstSeen = Date(m.result.Problems, m.firstSeen, facts.Now)
-	m.result.Problems = m.Dismissed().Filter(slices.DeleteFunc(m.result.Problems, facts.joining))
+	m.result.Problems = m.Dismissed().Filter(m.result.Problems)
 	if leads {
 		m.result.addReaped(context.WithoutCancel(ctx), m.cluster)
 	}

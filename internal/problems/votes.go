@@ -20,9 +20,8 @@ func (f *Facts) strayVote(id string) Problem {
 	}
 }
 
-// withVotes adds the running servers that lack a vote, and the votes that lack a server. The caller dates them, and
-// leaves out those that are joining.
-func (f *Facts) withVotes(list []Problem) []Problem {
+// WithVotes adds the running servers that lack a vote, and the votes that lack a server.
+func (f *Facts) WithVotes(list []Problem) []Problem {
 	if f.Autopilot == nil || slices.ContainsFunc(list, Problem.IsConflict) { // those two problems name such servers themselves
 		return list
 	}
@@ -34,7 +33,7 @@ func (f *Facts) withVotes(list []Problem) []Problem {
 		if i := slices.IndexFunc(f.Autopilot.Servers, func(s berth.ServerHealth) bool { return s.Name == m.Name }); i >= 0 {
 			inRaft = f.Autopilot.Servers[i]
 		}
-		if !inRaft.Voter {
+		if !inRaft.Voter && f.Now.Sub(inRaft.StableSince) >= promotedWithin {
 			p := Problem{Datacenter: f.Datacenter, Node: m.Name, Since: inRaft.StableSince}
 			p.Why = "the server " + m.Name + " runs, but has no vote"
 			list = append(list, KindNoVote.New(p, m.Name))
@@ -46,9 +45,4 @@ func (f *Facts) withVotes(list []Problem) []Problem {
 		}
 	}
 	return list
-}
-
-// joining reports whether a problem is about a server that may still get its vote in the usual time.
-func (f *Facts) joining(p Problem) bool {
-	return p.Kind == KindNoVote && f.Now.Sub(p.Since) < promotedWithin
 }

@@ -52,7 +52,7 @@ func TestMonitor_Votes(t *testing.T) {
 	}{
 		"not promoted": {inRaft(false, time.Hour), noted, noted},
 		"joining":      {inRaft(false, 0), "", noted},
-		"not added":    {server, "", noted},
+		"not added":    {server, noted, noted},
 		"voter":        {inRaft(true, time.Hour), "", ""},
 		"read replica": {member(berth.MemberAlive, map[string]string{"role": "consul", "nonvoter": "1"}), "", ""},
 		"failed":       {member(berth.MemberFailed, map[string]string{"role": "consul"}), "", ""},

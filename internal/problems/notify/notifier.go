@@ -44,6 +44,8 @@ const (
 	stopGrace = 3 * time.Second
 	// minNoLeaderDelay lets an agent that is merely cut off give way first, whatever notify.delay says.
 	minNoLeaderDelay = 8 * time.Second
+	// minNoVoteDelay lets the leader add a server that has just joined gossip.
+	minNoVoteDelay = 30 * time.Second
 	// rebootTime is how long the problems of a host that has left count as open. They leave the
 	// list with it, and may come back with it, within returnTime.
 	rebootTime = 15 * time.Minute
@@ -362,6 +364,8 @@ func (n *Notifier) wait(e Event, status hostStatus, delay time.Duration) time.Du
 	switch {
 	case p.Kind == problems.KindNoLeader:
 		return max(delay, minNoLeaderDelay)
+	case p.Kind == problems.KindNoVote && e.Event == Opened:
+		return max(delay, minNoVoteDelay)
 	case e.held: // Its outages have added up to the delay.
 		return 0
 	case e.Event == Opened:

@@ -171,6 +171,18 @@ func TestNotifier_DelayAgainstHiccups(t *testing.T) {
 	})
 }
 
+func TestNotifier_AServerThatJoinsIsNoEvent(t *testing.T) {
+	noVote := problems.KindNoVote.New(problems.Problem{Node: "d"}, "d")
+	simulate(t, func(d *datacenter) {
+		for _, n := range d.agents {
+			n.config.Store(&Config{Webhook: "http://receiver.invalid"})
+		}
+		d.hold(10, "a opened service-down", noVote, payDown)
+		d.hold(40, "", payDown)
+		d.hold(40, "a opened no-vote", noVote, payDown)
+	})
+}
+
 func TestNotifier_OnceAcrossSendersAndRestarts(t *testing.T) {
 	simulate(t, func(d *datacenter) {
 		d.hold(32, "a opened service-down", payDown)

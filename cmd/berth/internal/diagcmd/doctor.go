@@ -84,8 +84,8 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	if c.dismiss != "" {
 		return dismiss(e, c.dismiss, all)
 	}
-	defer printNotes(e, where(all.problems, problems.Problem.IsNote))
-	all.problems = slices.DeleteFunc(all.problems, problems.Problem.IsNote)
+	defer printNotes(e, all.problems)
+	all.problems = slices.DeleteFunc(slices.Clone(all.problems), problems.Problem.IsNote)
 	all.problems = withHostProblems(e, all.problems, e.Flags.Lookup("datacenter").Value.String(), false)
 	problems.Sort(all.problems)
 	e.Result(all.problems)
@@ -107,22 +107,6 @@ func (c *doctorCommand) Run(e *cli.Env, args []string) int {
 	e.Printf("No problems.")
 	noteDismissed(e)
 	return 0
-}
-
-// printNotes prints the problems that a working cluster may have, in the lines that scripts of 0.6.0 know.
-func printNotes(e *cli.Env, notes []problems.Problem) {
-	var unproven []string
-	for _, p := range notes {
-		if p.Kind != problems.KindRouteUnproven {
-			e.Errorf("Note: %s", plain.Line(p.Why+". "+p.Remedy))
-		}
-		for _, name := range p.Services {
-			unproven = append(unproven, name+" on "+p.Node)
-		}
-	}
-	if slices.Sort(unproven); len(unproven) > 0 {
-		e.Errorf("Note: the proxy has not served %s. `berth explain NAME` says why.", plain.Line(problems.Names(unproven)))
-	}
 }
 
 // isPrimary is false for a token that may not read the agent.
