@@ -81,6 +81,28 @@ func TestExplain_ReplicasThatFailDifferently(t *testing.T) {
 	testutil.Equal(t, []int{strings.Count(screen, "paused"), strings.Count(screen, ": db is down")}, []int{1, 1})
 }
 
+func TestExplain_AServiceThatWasDrainedAndStopped(t *testing.T) {
+	t.Parallel()
+	h := startWaitHost(t, "")
+	id := h.compose("shop-app-1", "healthy")
+	second := h.compose("shop-app-2", "healthy")
+	h.wait("-count", "2", "web").mustSay(t, 0)
+	explain := func() string { return onTerminal(t, "explain web", append(h.environ(), noColour)...) }
+	result{stdout: explain()}.mustNotSay(t, "drain")
+	h.run("drain", "shop-app-2").mustSay(t, 0)
+	mustShow(t, explain(), "berth drain -end")
+	h.engine.Stop(second)
+	h.engine.Stop(id)
+	const line = " on n1 had this name until"
+	testutil.Eventually(t, 30*time.Second, 50*time.Millisecond, func() error {
+		if r := h.run("explain", "web"); !strings.Contains(r.stdout+r.stderr, line) || r.status != 1 {
+			return fmt.Errorf("explain web: %+v", r)
+		}
+		return nil
+	})
+	h.run("explain", "we").mustNotSay(t, line)
+}
+
 func TestWait_SaysTheCauseAtOnce(t *testing.T) {
 	t.Parallel()
 	h := startWaitHost(t, "", "-docker-explicit")

@@ -22,6 +22,18 @@ var readerCommands = []string{
 	"catalog", "doctor", "explain", "history", "instances", "lookups", "members", "status", "ui",
 }
 
+// AsReader returns the environment that one of readerCommands would have, or nil if the user has given a token.
+func (e *Env) AsReader() *Env {
+	if e.Agent.Token+e.Agent.TokenFile != "" {
+		return nil
+	}
+	reader, flags := *e, *e.Flags.Client
+	flags.Sockets = append(e.AgentSockets(), client.ReaderSocket)
+	reader.Agent = client.New(&flags, e.Getenv).Live()
+	reader.Agent.Hidden = new(atomic.Bool)
+	return &reader
+}
+
 // NewClient is client.New, and says if the token's file is empty. That is no error: the shell empties the file before
 // `berth acl bootstrap >FILE` runs.
 func (e *Env) NewClient(f *client.Flags, get func(names ...string) string) *client.Client {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"berth/cmd/berth/internal/cli"
+	"berth/internal/choice"
 	"berth/internal/problems"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
@@ -21,7 +22,7 @@ type briefScreen struct {
 }
 
 // beginBriefly prints the outages that concern the name, as `berth doctor` and the notifications have them.
-func (m *nameMatch) beginBriefly(section func()) {
+func (m *nameMatch) beginBriefly() {
 	if len(m.explained) == 0 { // their instances stand in for the details of the containers
 		for _, r := range m.containers {
 			m.addServicesOf(r)
@@ -33,34 +34,34 @@ func (m *nameMatch) beginBriefly(section func()) {
 			continue // another service of the same container
 		}
 		m.outages = append(m.outages, p)
-		section()
+		m.section()
 		field(m.e, "Problem", p.What)
 		field(m.e, "Why", p.Why)
 		field(m.e, "Remedy", p.Remedy)
 	}
-	m.trace.print(m.e, section)
+	m.trace.print(m.e, m.section)
 }
 
 // endBriefly prints what the outages and the services' entries have left unsaid.
-func (m *nameMatch) endBriefly(section func()) {
+func (m *nameMatch) endBriefly() {
 	if len(m.probes) > 0 {
-		section()
+		m.section()
 		field(m.e, "Services", strings.Join(m.explained[:maxBrief], ", ")+" and more. Name one for its URL.")
 		printInstances(m.e, &m.table, m.probes, m.outages)
 	}
 	crashed := func(r located) bool {
 		return slices.ContainsFunc(m.outages, func(p problems.Problem) bool { return r.Reason != "" && m.isOf(p, r) })
 	}
-	printContainersBriefly(m.e, section, slices.DeleteFunc(slices.Clone(m.containers), crashed), len(m.explained) > 0)
+	printContainersBriefly(m.e, m.section, slices.DeleteFunc(slices.Clone(m.containers), crashed), len(m.explained) > 0)
 }
 
 // printBrief prints how to call a service, then its instances, then what there is to act on.
-func (m *nameMatch) printBrief(section func(), r *serviceurl.Report, probes [][]probe, v verdict) {
+func (m *nameMatch) printBrief(r *serviceurl.Report, probes [][]probe, v verdict) {
 	if len(m.explained) > maxBrief {
 		m.table.Instances, m.probes = append(m.table.Instances, r.Instances...), append(m.probes, probes...)
 		return
 	}
-	section()
+	m.section()
 	e, host := m.e, r.Clients[len(r.Clients)-1]
 	said := v.URL == "" && r.Healthy == 0 && len(m.outages) > 0
 	refuted := v.URL == "" && v.failed && !said // that verdict follows the connections which have failed
@@ -112,6 +113,9 @@ func printRemarks(e *cli.Env, r *serviceurl.Report, v verdict) {
 		warnings = append(warnings, v.warning)
 	}
 	notes := append(slices.DeleteFunc(slices.Clone(r.Notes), serviceurl.IsSortingNote), host.Choice...)
+	if slices.ContainsFunc(r.Instances, func(in serviceurl.Instance) bool { return in.State == choice.Drained }) {
+		notes = append(notes, "`berth drain` lists the drains, and `berth drain -end NAME` ends one.")
+	}
 	if v.notDirect != "" && !host.RandomPorts() {
 		notes = append(notes, r.Name+" has no URL; -verbose says why.")
 	}

@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/choice"
+	"berth/internal/client"
 	"berth/internal/problems"
 	"berth/internal/serviceurl"
 	"berth/internal/text/plain"
@@ -19,13 +20,35 @@ import (
 // causes returns the first few open problems of these kinds that concern the name. The catalog does not show them: between two
 // crashes a container looks as if it were starting, and after the last one, or a host's reaping, its services are gone.
 func (m *nameMatch) causes(kinds ...problems.Kind) []problems.Problem {
+	if m.open == nil {
+		m.askBriefly(func(ctx context.Context, agent *client.Client) { m.open, _, _ = agent.Health().Problems(ctx) })
+	}
+	all := slices.DeleteFunc(slices.Clone(m.open), func(p problems.Problem) bool { return !slices.Contains(kinds, p.Kind) || !m.concerns(p) })
+	return all[:min(len(all), few)]
+}
+
+// askBriefly makes a request without whose response the rest is still worth showing.
+func (m *nameMatch) askBriefly(request func(context.Context, *client.Client)) {
 	ctx, cancel := context.WithTimeout(m.e.Ctx, time.Second)
 	defer cancel()
 	agent := m.e.Agent.In(m.datacenter)
 	agent.Warn, agent.Refused = nil, nil
-	all, _, _ := agent.Health().Problems(ctx) // the rest is worth showing without them
-	all = slices.DeleteFunc(all, func(p problems.Problem) bool { return !slices.Contains(kinds, p.Kind) || !m.concerns(p) })
-	return all[:min(len(all), few)]
+	request(ctx, agent)
+}
+
+// lastInstance returns a further line if a container had the service until recently. A clean stop is no problem.
+func (m *nameMatch) lastInstance() string {
+	var changes []berth.HistoryEntry
+	m.askBriefly(func(ctx context.Context, agent *client.Client) {
+		changes, _ = agent.Catalog().Changes(ctx, "24h", m.name)
+	})
+	for _, x := range changes {
+		if x.Kind == berth.KindDeregistered && x.Container != "" && strings.EqualFold(x.Service, m.name) {
+			return "\n" + plain.Line(fmt.Sprintf("The container %s on %s had this name until %s: see `docker ps -a` there, and `berth history %s`.",
+				cmp.Or(x.ContainerName, x.Container), x.Node, cli.ShortTime(x.Time, time.Now()), plain.Operand(x.Service)))
+		}
+	}
+	return ""
 }
 
 // concerns reports whether a problem is about one of the name's services or containers, or about the host of an instance.

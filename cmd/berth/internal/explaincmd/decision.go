@@ -80,7 +80,7 @@ func (m *nameMatch) noteDecision(arg string, services []explainedService) *berth
 }
 
 // explainLeftAlone prints where a name in proxy labels leads instead of its instances, and why, if it does.
-func (m *nameMatch) explainLeftAlone(section func(), service string, r *serviceurl.Report) (_ explainedService, printed bool) {
+func (m *nameMatch) explainLeftAlone(service string, r *serviceurl.Report) (_ explainedService, printed bool) {
 	if !r.Proxied {
 		return explainedService{}, false
 	}
@@ -98,7 +98,7 @@ func (m *nameMatch) explainLeftAlone(section func(), service string, r *serviceu
 			"start that: for five minutes, the name does not go back to the upstream."
 	}
 	r.LeftAlone = true
-	section()
+	m.section()
 	field(e, "Service", service)
 	field(e, "Resolves to", strings.Join(recordsOf(dns), ", "))
 	field(e, state, why)

@@ -33,6 +33,8 @@ type nameMatch struct {
 	complete   bool                        // the name is explained without the containers of further hosts
 	hidden     bool                        // ACLs may hide a service of this name
 	resolved   map[string]berth.Resolution // see askDNS
+	open       []problems.Problem          // see causes
+	section    func()                      // begins a section of the output
 	err        error                       // the first that may have left something out
 }
 
@@ -40,7 +42,7 @@ type nameMatch struct {
 // one ends with it.
 func (c *explainCommand) explainName(e *cli.Env, arg string) int {
 	s := parseSubject(arg)
-	m := &nameMatch{catalogLook: newCatalogLook(e, &s), resolved: map[string]berth.Resolution{}}
+	m := &nameMatch{catalogLook: newCatalogLook(e, &s), resolved: map[string]berth.Resolution{}, section: sections(e)}
 	filtered := e.HoldFilterWarning()
 	// A container's own name may contain ".service.".
 	var gaps strings.Builder // the warnings that containers may be missing
@@ -105,30 +107,29 @@ func (m *nameMatch) print(arg string, containersErr error) {
 			e.Errorf("Warning: the name may mean more than this: %v", plain.Line(err.Error()))
 		}
 	}
-	section := sections(e)
 	var crashes []problems.Problem
 	if e.Brief() {
-		m.beginBriefly(section)
-		defer m.endBriefly(section)
+		m.beginBriefly()
+		defer m.endBriefly()
 	} else {
-		m.trace.print(e, section)
+		m.trace.print(e, m.section)
 		for _, r := range m.containers {
-			section()
+			m.section()
 			explainOne(e, r)
 		}
 		crashes = m.causes(problems.KindCrash)
-		printCrashes(e, section, crashes) // scripts read the first and the last lines
+		printCrashes(e, m.section, crashes) // scripts read the first and the last lines
 	}
 	if len(m.explained) == 0 && m.hidden {
 		e.Errorf("Warning: %s", textHidden)
 	}
 	if m.subset {
-		section()
+		m.section()
 		field(e, "Note", arg+" may lead to only some of these instances: "+seeResolve(arg)+".")
 	}
 	var services []explainedService
 	for _, service := range m.explained[:min(len(m.explained), maxExplained)] {
-		services = append(services, m.explainService(section, service))
+		services = append(services, m.explainService(service))
 	}
 	result := newExplanation(m.containers, services)
 	result.Host, result.Crashes, result.DNS = m.trace, crashes, m.noteDecision(arg, services)
@@ -267,8 +268,9 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	m.explainDecision(arg)
 	switch causes := m.whyAbsent(); {
 	case len(causes) > 0 && m.e.Brief():
+		m.section()
 		m.e.Nothing(fmt.Sprintf("%q is not registered.", m.name))
-		m.beginBriefly(func() { m.e.Printf("") })
+		m.beginBriefly()
 		return 1
 	case len(causes) > 0:
 		m.e.Nothing(fmt.Sprintf("%q is not registered.\n%s", m.name, strings.Join(causes, "\n")))
@@ -287,6 +289,7 @@ func (m *nameMatch) explainNothing(arg string, containersErr error) int {
 	for _, p := range m.causes(problems.KindMisspeltLabel, problems.KindUnregistered) { // ACLs may hide the containers
 		text += "\n" + inOneLine(p)
 	}
+	text += m.lastInstance()
 	if refused := new(client.StatusError); errors.As(containersErr, &refused) && errors.Is(refused, client.ErrNoRegistrator) {
 		text += "\n" + refused.Text
 	}

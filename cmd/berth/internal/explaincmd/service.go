@@ -19,28 +19,28 @@ import (
 )
 
 // explainService prints the agent's advice for a service, and what this command finds when it connects.
-func (m *nameMatch) explainService(section func(), service string) explainedService {
+func (m *nameMatch) explainService(service string) explainedService {
 	e := m.e
 	if m.datacenter != "" {
-		return m.listInstances(section, service, "The service is in another datacenter. "+
+		return m.listInstances(service, "The service is in another datacenter. "+
 			"For a URL, run `berth explain` on a host of "+m.datacenter+".")
 	}
 	r, err := e.Agent.Agent().Reach(e.Ctx, service, "hides", "true")
 	switch {
 	case client.HasStatus(err, http.StatusNotFound):
-		return m.listInstances(section, service, "The agent is an older release, and cannot say which address works from here. "+
+		return m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
 			"Upgrade it, or see `berth resolve "+plain.Operand(service)+" SRV`.")
 	case err != nil:
-		return m.listInstances(section, service, "The agent does not say which address works from here: "+err.Error())
+		return m.listInstances(service, "The agent does not say which address works from here: "+err.Error())
 	case len(r.Clients) == 0:
-		section()
+		m.section()
 		field(e, "Service", service)
 		fields(e, "Note", r.Notes)
 		field(e, "No URL", "It has no instance.")
 		return explainedService{Service: service, Report: &r, urlVerdict: urlVerdict{NoURL: "It has no instance."}}
 	}
 	m.trace.fillWildcard(&r)
-	if x, ok := m.explainLeftAlone(section, service, &r); ok {
+	if x, ok := m.explainLeftAlone(service, &r); ok {
 		return x
 	}
 	_, local := e.Agent.LocalPort()
@@ -72,9 +72,9 @@ func (m *nameMatch) explainService(section func(), service string) explainedServ
 		shown.Notes = slices.Concat(shown.Notes, v.dropDoubtful(r.URLs))
 	}
 	if e.Brief() {
-		m.printBrief(section, &shown, probes, v)
+		m.printBrief(&shown, probes, v)
 	} else {
-		section()
+		m.section()
 		printFull(e, &shown, probes, v)
 	}
 	return x
@@ -117,8 +117,8 @@ func printFull(e *cli.Env, r *serviceurl.Report, probes [][]probe, v verdict) {
 }
 
 // listInstances prints the instances as registered, when there is no advice.
-func (m *nameMatch) listInstances(section func(), service, why string) explainedService {
-	section()
+func (m *nameMatch) listInstances(service, why string) explainedService {
+	m.section()
 	rows := [][]string{{"Instance", "Host", "Container", "Health", "Registered at"}}
 	for _, x := range m.services[service] {
 		at := net.JoinHostPort(cmp.Or(x.Service.Address, x.Node.Address), strconv.Itoa(x.Service.Port))

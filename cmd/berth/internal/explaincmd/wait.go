@@ -42,7 +42,8 @@ type waitCommand struct {
 	dns     resolveCommand
 
 	subject
-	denied bool // ACLs keep the catalog from this command
+	denied bool     // ACLs keep the catalog from this command
+	reader *cli.Env // asks for the causes then, as a member of the group docker may; nil once that has failed
 
 	localDomain string // domain with its datacenter, so that DNS does not fail over
 }
@@ -112,7 +113,7 @@ func (c *waitCommand) Run(e *cli.Env, args []string) int {
 	began := time.Now()
 	for _, arg := range args {
 		c.subject, c.denied, c.localDomain = parseSubject(arg), false, ""
-		c.engine = engine
+		c.engine, c.reader = engine, e.AsReader()
 		if status := c.await(e, began); status != 0 {
 			return status
 		}
@@ -135,13 +136,18 @@ func (c *waitCommand) await(e *cli.Env, began time.Time) int {
 		if errors.Is(err, errOtherDomain) {
 			return e.Errorf("Error: %v", err)
 		}
+		asker := e
+		if detailed, ok := c.lookAsReader(); ok && err == nil {
+			asker, seen = c.reader, detailed
+			e.Agent.Refused(nil) // a token would show no more, so a failure must not ask for one
+		}
 		hopeless := c.isID() && len(seen.local) == 1 && seen.local[0].final // a name may pass to another container
 		timedOut := c.timeout > 0 && time.Since(began) >= c.timeout
 		if hopeless || timedOut || backoff.Sleep(e.Ctx, waitPoll) != nil {
-			return c.giveUp(e, seen, err, time.Since(began))
+			return c.giveUp(asker, seen, err, time.Since(began))
 		}
 		if err == nil && seen.look != nil && time.Since(asked) >= causesPoll {
-			sayCauses(e, seen, said)
+			sayCauses(asker, seen, said)
 			asked = time.Now()
 		}
 	}
@@ -175,6 +181,23 @@ func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
 		}
 	}
 	return c.lookInDNS(&e)
+}
+
+// lookAsReader finds the causes that DNS does not tell. It never ends the wait with success, whose line scripts read.
+func (c *waitCommand) lookAsReader() (_ sighting, ok bool) {
+	if !c.denied || c.reader == nil {
+		return sighting{}, false
+	}
+	e := *c.reader
+	var cancel context.CancelFunc
+	e.Ctx, cancel = context.WithTimeout(e.Ctx, lookLimit)
+	defer cancel()
+	seen, err := c.lookInCatalog(&e)
+	if err != nil {
+		c.reader = nil
+	}
+	_, enough := c.verdict(seen)
+	return seen, err == nil && !enough
 }
 
 // shortID is the length of a container's ID as Docker prints it.
@@ -247,7 +270,7 @@ func (c *waitCommand) whyNot(e *cli.Env, seen sighting, err error) (lines []stri
 	})
 	healthy, _ := c.verdict(seen)
 	switch {
-	case len(all) == 0 && c.denied:
+	case len(all) == 0 && seen.look == nil:
 		lines = append(lines, "DNS has no service or container of this name")
 	case len(all) == 0:
 		lines = c.unregistered(e)
@@ -265,10 +288,10 @@ func (c *waitCommand) whyNot(e *cli.Env, seen sighting, err error) (lines []stri
 			}
 		}
 	}
-	if m := (nameMatch{catalogLook: newCatalogLook(e, &c.subject)}); !c.denied && m.readAgent() == nil { // for the name's datacenter
+	if m := (nameMatch{catalogLook: newCatalogLook(e, &c.subject)}); seen.look != nil && m.readAgent() == nil { // for the name's datacenter
 		said = append(said, m.whyAbsent()...)
 	}
-	if c.denied {
+	if seen.look == nil {
 		said = append(said, "ACLs hide the checks: a token that may read the agent, nodes and "+
 			"services (-token, BERTH_HTTP_TOKEN) shows why")
 	}
