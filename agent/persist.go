@@ -189,12 +189,7 @@ func (h *host) loadEntry(key string, value []byte, services, checks idSet) error
 		if err != nil {
 			return err
 		}
-		api := h.source(berth.SourceAPI)
-		if old := api.services.get(id); old != nil {
-			h.log.Warn("two saved services have the same ID; if you need both, register the ignored one under another ID",
-				"registered", id, "ignored", old.def.ID, "service", old.row.Name, "address", old.row.Address, "port", old.row.Port)
-		}
-		api.setService(w)
+		h.source(berth.SourceAPI).setService(w)
 		services.add(id)
 	case keyMaintenance, keyCheck:
 		var saved savedCheck

@@ -107,6 +107,9 @@ func (a *Agent) RegisterCheck(ctx context.Context, def *berth.CheckDefinition) e
 	if err != nil {
 		return err
 	}
+	for _, row := range a.ServicesWithID(w.def.ServiceID) {
+		w = w.forService(row.ID) // after a rollback, only this spelling counts
+	}
 	id := w.def.ID
 	record, err := a.host.registrations.Encode(keyCheck+id, w.def)
 	if err != nil {
@@ -170,7 +173,9 @@ func (a *Agent) maintain(ctx context.Context, def *berth.CheckDefinition, what s
 		s := h.source(sourceMaintenance)
 		if m != nil {
 			if def.ServiceID != "" {
-				def.Container = h.services.get(def.ServiceID).row.Meta[berth.MetaContainer]
+				row := h.services.get(def.ServiceID).row
+				def.Container = row.Meta[berth.MetaContainer]
+				w = w.forService(row.ID) // after a rollback, only this spelling counts
 			}
 			if err := h.saveMaintenance(w); err != nil {
 				return err

@@ -33,6 +33,7 @@ type source struct {
 	// not registered again until that owner has gone.
 	dropped map[string]string
 	journal *journal.Journal
+	log     *slog.Logger
 }
 
 // wantedService is a valid and complete definition. It is never changed.
@@ -71,7 +72,7 @@ func (h *host) source(name string) *source {
 		}
 	}
 	s := &source{
-		name: name, journal: h.registrations,
+		name: name, journal: h.registrations, log: h.log,
 		services:  idMap[*wantedService]{},
 		checks:    idMap[*wantedCheck]{},
 		byService: newIndex(),
@@ -100,6 +101,15 @@ func (s *source) noteSpellings(kind, one, other string) {
 	}
 }
 
+// replaceSpelling notes that a definition takes the place of another, and warns once if their IDs differ in case.
+func (s *source) replaceSpelling(kind, old, id string) {
+	if old != id && s.name == berth.SourceAPI && s.spellings.get(kind+id) == nil {
+		s.log.Warn("IDs ignore case, so only the later of two registrations counts; to keep both, deregister the ID, "+
+			"which removes both, and register each under an ID of its own", "registered", kind+id, "ignored", kind+old)
+	}
+	s.noteSpellings(kind, old, id)
+}
+
 // unsave removes all spellings of an ID from the journal, where their keys begin with prefix.
 func (s *source) unsave(prefix, kind, id string) {
 	s.journal.Remove(prefix + id)
@@ -111,7 +121,7 @@ func (s *source) unsave(prefix, kind, id string) {
 // setService puts w into the set.
 func (s *source) setService(w *wantedService) {
 	if old := s.services.get(w.def.ID); old != nil {
-		s.noteSpellings(keyService, old.def.ID, w.def.ID)
+		s.replaceSpelling(keyService, old.def.ID, w.def.ID)
 	}
 	s.services.set(w.def.ID, w)
 }
@@ -122,7 +132,7 @@ func (s *source) setCheck(id string, w *wantedCheck) bool {
 		if old.bundled == w.bundled && reflect.DeepEqual(old.def, w.def) {
 			return false
 		}
-		s.noteSpellings(keyCheck, old.def.ID, id)
+		s.replaceSpelling(keyCheck, old.def.ID, id)
 		s.byService.remove(old.def.ServiceID, old.def.ID)
 	}
 	s.checks.set(id, w)

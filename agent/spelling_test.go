@@ -1,6 +1,8 @@
 package agent
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -214,4 +216,34 @@ func TestSpelling_EachOfAFileOrAContainerMayBeDeregistered(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestSpelling_TheJournalHasThatOfTheService(t *testing.T) {
+	withSpellings(t, func(s *spellings) {
+		s.register("api")
+		disk := hourlyTTL()
+		disk.Name, disk.ServiceID = "disk", "API"
+		testutil.NoError(s, s.RegisterCheck(s.Context(), disk))
+		testutil.NoError(s, s.ServiceMaintenance(s.Context(), "API", &berth.Maintenance{}))
+		s.has("api _service_maintenance:api=critical disk=critical")
+		s.host.registrations.Entries(func(key string, value []byte) {
+			testutil.Equal(s, strings.Contains(key+string(value), "API"), false)
+		})
+	})
+}
+
+func TestSpelling_AReplacementIsLoggedOnce(t *testing.T) {
+	withSpellings(t, func(s *spellings) {
+		var log strings.Builder
+		s.host.source(berth.SourceAPI).log = slog.New(slog.NewTextHandler(&log, nil))
+		for _, id := range []string{"db", "db", "api", "API", "api"} {
+			check := hourlyTTL()
+			check.ID = "beat-" + id
+			s.register(id, check)
+		}
+		for _, text := range []string{"ignored=service:api", "ignored=check:beat-api"} {
+			testutil.Equal(s, strings.Count(log.String(), text), 1)
+		}
+		testutil.Equal(s, strings.Count(log.String(), "\n"), 2)
+	})
 }
