@@ -16,6 +16,7 @@ import { fleet, pause } from './fleet.js';
  * @property {string} [Node]
  * @property {string} [Service]
  * @property {string} [Container]
+ * @property {string[]} [Services] all names that a problem of a proxy or a label concerns
  * @property {string[]} [Down] the services that it leaves without a healthy instance
  * @property {boolean} [Dismissible]
  */

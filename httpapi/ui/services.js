@@ -82,7 +82,8 @@ function whatChanged(name) {
 export function service(name, query) {
   const s = fleet.services.get(name);
   const crumb = h('p', { class: 'crumb' }, link('services', 'Services'));
-  const wrong = problemList(problems().filter((p) => p.Service === name || servicesOf(p).includes(name)));
+  const wrong = problemList(problems()
+    .filter((p) => [p.Service, ...p.Services || [], ...servicesOf(p)].includes(name)));
   if (!s) { // a service whose last container has crashed is not in the catalog
     return wrong && { title: name, body: [crumb, head(name, 'No instance is registered.'), wrong,
       failedOver(name) && howToCall(name, fleet.datacenters[0], query.get('use')), whoLooksItUp(name), whatChanged(name)] };

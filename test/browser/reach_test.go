@@ -122,3 +122,14 @@ func TestReach_ServicePageMarksAnUnprovenInstance(t *testing.T) {
 	}})
 	newPage(t, a.url, "services/wiki.lan").says("not proven")
 }
+
+func TestReach_EachNameOfAProxyHasItsProblem(t *testing.T) {
+	t.Parallel()
+	a := startServer(t, "host-1", "")
+	for _, name := range []string{"blog.lan", "wiki.lan"} {
+		a.put("/v1/catalog/register", map[string]any{"Node": "nas", "Address": "127.0.0.2", "Service": map[string]any{
+			"Service": name, "Port": 443, "Meta": map[string]string{"berth-proof": "unserved", "berth-unproven": "it sends 403"},
+		}})
+	}
+	newPage(t, a.url, "services/wiki.lan").says("blog.lan and 1 more")
+}
