@@ -16,6 +16,7 @@ func TestDomain_ListAndRemoveHaveTheNames(t *testing.T) {
 	var ops []berth.CatalogOp
 	for name, kind := range map[string]labelKind{
 		"wiki.example.com": whole, "new.example.com": pending, "shop.apps.example.com": whole, "blog.corp.lan": whole,
+		"shy.corp.lan": labelKinds[4],
 	} {
 		ops = append(ops, labelled{labelKind: kind, service: name, host: name, address: "127.0.6.1"}.registration("h1"))
 	}
@@ -43,8 +44,8 @@ func TestDomain_ListAndRemoveHaveTheNames(t *testing.T) {
 	const lost = "These names no longer lead to their services: "
 	for _, step := range [][2]string{
 		{"wiki.example.com", "wiki.example.com has not been added; `berth domain list` shows the domains.\n"},
-		{"example.com", "Removed example.com.\n" + lost + "nas.example.com, wiki.example.com.\n"},
-		{"corp.lan", "Removed corp.lan.\n" + lost + "blog.corp.lan.\n"}, // SERVICE_HOSTS needs no domain below lan
+		{"example.com", "Removed example.com.\n" + lost + "nas.example.com, new.example.com, wiki.example.com.\n"},
+		{"corp.lan", "Removed corp.lan.\n" + lost + "blog.corp.lan, shy.corp.lan.\n"}, // SERVICE_HOSTS needs no domain below lan
 		{"example.org", "Removed example.org.\n"},
 	} {
 		testutil.Equal(t, a.want("domain", "remove", step[0]), step[1])

@@ -59,7 +59,9 @@ func namesThatNeed(e *cli.Env, domain string) []string {
 	names, _ := readNames(e, []domains.Domain{{Name: domain}})
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool {
 		if serviceurl.IsHostName(names[name][0]) {
-			return len(choice.Claiming(names[name])) == 0 || domains.Proxied(others, name)
+			r, _ := inventory.Resolve(e, name)
+			live := len(r.Answers) > 0 && inventory.WhyLeftAlone(e, r, name, names[name], inventory.Failovers(e)) == ""
+			return !live || domains.Proxied(others, name)
 		}
 		return domains.Allows(others, domains.Shared, name)
 	})
