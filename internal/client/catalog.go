@@ -100,6 +100,9 @@ func (c Catalog) WANCoordinates(ctx context.Context) ([]berth.DatacenterCoordina
 	return get[[]berth.DatacenterCoordinates](ctx, c.c, "/v1/coordinate/datacenters", nil)
 }
 
+// WithFailedProofs is the query for the services whose proxy does not serve them somewhere.
+var WithFailedProofs = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta", proxied.MetaUnproven)}
+
 // WithHostNames is the query for the services that have host names.
 var WithHostNames = CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta or ServiceMeta[%q] matches %s",
 	proxied.MetaScheme, berth.MetaNames, Quote(`\.( |=|$)`))}

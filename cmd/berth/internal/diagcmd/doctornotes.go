@@ -2,7 +2,6 @@ package diagcmd
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"berth/cmd/berth/internal/cli"
 	"berth/internal/client"
 	"berth/internal/problems"
-	"berth/internal/proxied"
 	"berth/internal/text/plain"
 )
 
@@ -45,7 +43,7 @@ func evaluateForOlderLeader(e *cli.Env, listed []problems.Problem) []problems.Pr
 		return nil
 	}
 	facts := problems.Facts{Now: time.Now(), Autopilot: new(berth.AutopilotHealth)}
-	names, _ := catalog.Services(ctx, client.CatalogQuery{Filter: fmt.Sprintf("%q in ServiceMeta", proxied.MetaUnproven)})
+	names, _ := catalog.Services(ctx, client.WithFailedProofs)
 	for name := range names {
 		all, _ := e.Agent.Stale().Health().Service(ctx, name, client.CatalogQuery{})
 		for _, x := range all {
