@@ -30,6 +30,8 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 		many.Ports[fmt.Sprint(80+n, "/tcp")] = []enginetest.Binding{{HostIP: "0.0.0.0", HostPort: fmt.Sprint(port)}}
 	}
 	engine.Run(many)
+	many.Name, many.Labels, many.Exposed = "most-1", map[string]string{"SERVICE_NAME": "most"}, []string{"90/tcp"}
+	engine.Run(many)
 	var ports []string
 	for n := range 20 {
 		ports = append(ports, fmt.Sprint(7000+n, "/tcp"))
@@ -37,9 +39,15 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 	for _, name := range []string{"range-1", "range-2"} {
 		engine.Run(enginetest.Container{Name: name, Exposed: ports, Labels: map[string]string{"SERVICE_NAME": "range"}})
 	}
+	engine.Run(enginetest.Container{
+		Name: "two-1", Labels: map[string]string{"SERVICE_80_NAME": "front", "SERVICE_81_NAME": "admin"}, Exposed: []string{"81/tcp"},
+		Ports: map[string][]enginetest.Binding{"80/tcp": {{HostIP: "0.0.0.0", HostPort: fmt.Sprint(listening(t))}}},
+	})
+	a.awaitOutput("front", "catalog", "services")
 	a.awaitOutput("loop", "catalog", "services")
 	engine.Die(loop, 3, true)
-	a.awaitProblems(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDown, problems.KindMisspeltLabel, problems.KindUnregistered, problems.KindUnregistered)
+	a.awaitProblems(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDown, problems.KindMisspeltLabel,
+		problems.KindIgnoredLabel, problems.KindUnregistered, problems.KindUnregistered)
 
 	for arg, c := range map[string]struct{ cause, step string }{
 		"nap":              {"paused", "Run `docker unpause nap-1` on n1."},
@@ -47,9 +55,10 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 		"db":               {"paused", "Run `docker unpause pg-db-1` on n1."},
 		"many-1":           {"does not listen on this port", ""},
 		"loop":             {"exited with code 3", "Read `docker logs loop-1` on n1."},
-		"LOOP":             {"exited with code 3", "Read `docker logs loop-1` on n1."},
+		"LOOP":             {"exited with code 3", "`docker start loop-1` on n1."},
 		"typo-1":           {"did you mean SERVICE_NAME?", "docker compose up -d"},
 		"typo":             {"did you mean SERVICE_NAME?", "docker compose up -d"},
+		"admin":            {"Not registered: The port is not published", "docker run -p"},
 		"range":            {"is not published", "docker run -p"},
 		"-node n1 range-2": {"is not published", "docker run -p"},
 	} {
@@ -66,6 +75,7 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 			result{stdout: words}.mustNotSay(t, detail)
 		}
 	}
+	mustShow(t, onTerminal(t, "explain most", append(a.environ(), noColour)...), "most-80", "not registered: 90/tcp")
 	a.run("explain", "other").mustNotSay(t, "misspelt")
 	testutil.Equal(t, strings.Count(a.run("explain", "range-1").stdout, "(not-published)"), 21)
 }
@@ -141,6 +151,11 @@ func TestWait_IsPatientWithAContainerThatStarts(t *testing.T) {
 	h := startWaitHost(t, "")
 	h.engine.Run(enginetest.Container{Name: "other", Exposed: []string{"80/tcp"}, Labels: map[string]string{"SERVICE_NAEM": "other"}})
 	h.awaitProblems(problems.KindMisspeltLabel)
+	h.wait("-timeout", "1500ms", "web").mustNotSay(t, "still waiting")
+	h.engine.Run(enginetest.Container{Name: "x", Exposed: []string{"80/tcp"}, Labels: map[string]string{
+		"SERVICE_NAME": "web2", "SERVICE_CHEK_TCP": "true", "com.docker.compose.service": "web2", "com.docker.compose.project": "shop",
+	}})
+	h.awaitOutput("SERVICE_CHEK_TCP", "doctor")
 	h.wait("-timeout", "1500ms", "web").mustNotSay(t, "still waiting")
 	id := h.compose("shop-app-1", "unhealthy") // as is a program that does not listen yet
 	r := h.wait("-timeout", "1500ms", id)

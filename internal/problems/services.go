@@ -92,6 +92,9 @@ func (c *catalog) crash(node string, crash Crash) Problem {
 	if !crash.AutoRemove {
 		p.Remedy = "Read " + logsCommand(p.Container) + " on " + node + ". " + p.Remedy
 	}
+	if !crash.AutoRemove && !crash.Running && crash.Count <= 1 { // no restart policy will do it
+		p.Remedy += " Try `docker start " + plain.Operand(p.Container) + "` on " + node + "."
+	}
 	if crash.OOM {
 		p.Remedy = "Give it more memory, or find what uses so much. " + p.Remedy
 	}

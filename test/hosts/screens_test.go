@@ -70,10 +70,15 @@ berth reload`)
 	// The group docker gets the causes, and its success stays that of DNS. Other users get neither more nor less.
 	const inGroup = "setpriv --reuid nobody --regid nogroup --groups docker "
 	says("the wait of the group docker", a.Refuses(inGroup+"berth wait -timeout 3s typo"), "still waiting", "did you mean SERVICE_8080_NAME?")
-	lacks(t, a.Refuses(inGroup+`berth wait -timeout 0 "$(docker ps -qf name=typo-1)"`, "did you mean SERVICE_8080_NAME?"), "token")
+	lacks(t, a.Refuses(inGroup+`berth wait -timeout 0 "$(docker ps --no-trunc -qf name=typo-1)"`, "did you mean SERVICE_8080_NAME?"), "token")
 	lacks(t, a.Refuses(asNobody+"berth wait -timeout 2s typo", "ACLs hide the checks"), "SERVICE_8080_NAME")
 	a.Sh("docker run -d --name fine-1 -p 8101:8080 -l SERVICE_NAME=fine berth-webapp 8080")
 	testutil.Equal(t, a.Sh(inGroup+"berth wait fine"), a.Sh(asNobody+"berth wait fine"))
+	a.Sh(inGroup + `berth wait "$(docker ps --no-trunc -qf name=fine-1)"`)
+
+	a.Sh("docker run -d --name lax-1 -p 8102:8080 -l SERVICE_NAME=lax -l SERVICE_CHEK_HTTP=/health berth-webapp 8080")
+	check("lax-1", "did you mean SERVICE_CHECK_HTTP?", "docker compose up -d")
+	says("berth explain lax", server.Sh("NO_COLOR=1 script -qc 'stty cols 100; berth explain lax' /dev/null </dev/null"), "did you mean")
 
 	a.Sh("docker run -d --name far-1 -p 8100:8080 -l SERVICE_NAME=far berth-webapp 8080; berth wait far-1")
 	server.Sh("berth wait far")

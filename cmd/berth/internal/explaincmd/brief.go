@@ -24,8 +24,10 @@ type briefScreen struct {
 // beginBriefly prints the outages that concern the name, as `berth doctor` and the notifications have them.
 func (m *nameMatch) beginBriefly() {
 	if len(m.explained) == 0 { // their instances stand in for the details of the containers
-		for _, r := range m.containers {
-			m.addServicesOf(r)
+		for i := range m.containers {
+			if r := &m.containers[i]; !r.takeFaultOfPort(m.name) {
+				m.addServicesOf(*r)
+			}
 		}
 	}
 	for _, p := range m.causes(problems.KindCrash, problems.KindServiceDown, problems.KindServiceDegraded,
@@ -53,6 +55,12 @@ func (m *nameMatch) endBriefly() {
 		return slices.ContainsFunc(m.outages, func(p problems.Problem) bool { return r.Reason != "" && m.isOf(p, r) })
 	}
 	printContainersBriefly(m.e, m.section, slices.DeleteFunc(slices.Clone(m.containers), crashed), len(m.explained) > 0)
+	for _, p := range m.causes(problems.KindMisspeltLabel, problems.KindIgnoredLabel) {
+		if !slices.ContainsFunc(m.containers, func(r located) bool { return m.isOf(p, r) }) { // else its hints have told
+			m.section()
+			field(m.e, "Warning", inOneLine(p))
+		}
+	}
 }
 
 // printBrief prints how to call a service, then its instances, then what there is to act on.

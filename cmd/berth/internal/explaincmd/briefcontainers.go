@@ -7,6 +7,7 @@ import (
 
 	"berth"
 	"berth/cmd/berth/internal/cli"
+	"berth/cmd/berth/internal/inventory"
 	"berth/internal/text/plain"
 )
 
@@ -48,6 +49,18 @@ func printContainersBriefly(e *cli.Env, section func(), containers []located, be
 		section()
 	}
 	remarks.print(e)
+}
+
+// takeFaultOfPort gives the container the reason of a port, if it asks for a service that none of its registered ports
+// has. It reports whether it has done so.
+func (r *located) takeFaultOfPort(service string) bool {
+	i := slices.IndexFunc(r.Ports, func(p berth.PortReport) bool { return p.Reason != "" && !p.OnPurpose })
+	withPort := func(p berth.PortReport) bool { return p.Service == service+"-"+strings.TrimSuffix(p.Port, "/tcp") }
+	if r.Reason != "" || i < 0 || !inventory.AsksFor(r.ContainerReport, service) || slices.ContainsFunc(r.Ports, withPort) {
+		return false
+	}
+	r.Reason, r.Advice, r.Detail = r.Ports[i].Reason, r.Ports[i].Advice, "port "+r.Ports[i].Port+"; "+r.Ports[i].Detail
+	return true
 }
 
 func (r located) hasFaultOf(other located) bool {

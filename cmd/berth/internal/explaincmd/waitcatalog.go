@@ -209,6 +209,7 @@ func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 		if err != nil {
 			return nil, err
 		}
+		before := len(found)
 		for _, x := range list {
 			s := x.Service
 			container := s.HasDNSName(name+".container") || s.HasDNSName(name+".project") ||
@@ -216,6 +217,9 @@ func (l *catalogLook) byOtherNames() (found []*berth.HealthEntry, err error) {
 			if s.Name == name || servicename.Matches(s, name) || container && !l.serviceOnly {
 				found = append(found, x)
 			}
+		}
+		if len(found) == before { // its name is only similar, so its problems are not to be told
+			delete(l.services, service)
 		}
 	}
 	return found, nil
