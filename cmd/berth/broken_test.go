@@ -75,6 +75,12 @@ func TestExplain_SaysTheCauseOnceAndThenTheRemedy(t *testing.T) {
 			result{stdout: words}.mustNotSay(t, detail)
 		}
 	}
+	engine.Run(enginetest.Container{
+		Name: "three-1", Exposed: []string{"81/tcp"}, Labels: map[string]string{"SERVICE_80_NAME": "x", "SERVICE_81_NAME": "y", "SERVICE_82_NAME": "z"},
+		Ports: map[string][]enginetest.Binding{"80/tcp": {{HostIP: "0.0.0.0", HostPort: "90"}}, "82/tcp": {{HostIP: "127.0.0.2", HostPort: "92"}}},
+	})
+	a.awaitOutput("three-1", "doctor")
+	mustShow(t, onTerminal(t, "explain z", append(a.environ(), noColour)...), "not registered: 81/tcp", "not registered: 82/tcp")
 	mustShow(t, onTerminal(t, "explain most", append(a.environ(), noColour)...), "most-80", "not registered: 90/tcp")
 	a.run("explain", "other").mustNotSay(t, "misspelt")
 	testutil.Equal(t, strings.Count(a.run("explain", "range-1").stdout, "(not-published)"), 21)

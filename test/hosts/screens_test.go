@@ -76,8 +76,11 @@ berth reload`)
 	testutil.Equal(t, a.Sh(inGroup+"berth wait fine"), a.Sh(asNobody+"berth wait fine"))
 	a.Sh(inGroup + `berth wait "$(docker ps --no-trunc -qf name=fine-1)"`)
 
-	a.Sh("docker run -d --name lax-1 -p 8102:8080 -l SERVICE_NAME=lax -l SERVICE_CHEK_HTTP=/health berth-webapp 8080")
-	check("lax-1", "did you mean SERVICE_CHECK_HTTP?", "docker compose up -d")
+	a.Sh(inGroup + `berth wait -timeout 12s deaf >said 2>&1 & sleep 1; systemctl stop berth; sleep 1; systemctl start berth
+		wait; tail -n 2 said | grep /health`)
+
+	a.Sh("docker run -d --name shop-x-1 -p 8102:8080 -l SERVICE_NAME=lax -l SERVICE_CHEK_HTTP=/health berth-webapp 8080")
+	check("shop-x-1", "did you mean SERVICE_CHECK_HTTP?", "docker compose up -d")
 	says("berth explain lax", server.Sh("NO_COLOR=1 script -qc 'stty cols 100; berth explain lax' /dev/null </dev/null"), "did you mean")
 
 	a.Sh("docker run -d --name far-1 -p 8100:8080 -l SERVICE_NAME=far berth-webapp 8080; berth wait far-1")

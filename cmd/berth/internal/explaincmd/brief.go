@@ -25,7 +25,7 @@ type briefScreen struct {
 func (m *nameMatch) beginBriefly() {
 	if len(m.explained) == 0 { // their instances stand in for the details of the containers
 		for i := range m.containers {
-			if r := &m.containers[i]; !r.takeFaultOfPort(m.name) {
+			if r := &m.containers[i]; !r.lacks(m.name) {
 				m.addServicesOf(*r)
 			}
 		}
@@ -55,10 +55,10 @@ func (m *nameMatch) endBriefly() {
 		return slices.ContainsFunc(m.outages, func(p problems.Problem) bool { return r.Reason != "" && m.isOf(p, r) })
 	}
 	printContainersBriefly(m.e, m.section, slices.DeleteFunc(slices.Clone(m.containers), crashed), len(m.explained) > 0)
-	for _, p := range m.causes(problems.KindMisspeltLabel, problems.KindIgnoredLabel) {
+	for _, p := range m.causes(problems.KindMisspeltLabel) {
 		if !slices.ContainsFunc(m.containers, func(r located) bool { return m.isOf(p, r) }) { // else its hints have told
 			m.section()
-			field(m.e, "Warning", inOneLine(p))
+			field(m.e, "Warning", p.What+": "+p.Why)
 		}
 	}
 }

@@ -51,16 +51,18 @@ func printContainersBriefly(e *cli.Env, section func(), containers []located, be
 	remarks.print(e)
 }
 
-// takeFaultOfPort gives the container the reason of a port, if it asks for a service that none of its registered ports
-// has. It reports whether it has done so.
-func (r *located) takeFaultOfPort(service string) bool {
-	i := slices.IndexFunc(r.Ports, func(p berth.PortReport) bool { return p.Reason != "" && !p.OnPurpose })
+// lacks reports whether the container asks for a service that none of its registered ports has, and a port is at fault. If
+// that is only one, the container gets its reason.
+func (r *located) lacks(service string) bool {
+	faulty := slices.DeleteFunc(slices.Clone(r.Ports), func(p berth.PortReport) bool { return p.Reason == "" || p.OnPurpose })
 	withPort := func(p berth.PortReport) bool { return p.Service == service+"-"+strings.TrimSuffix(p.Port, "/tcp") }
-	if r.Reason != "" || i < 0 || !inventory.AsksFor(r.ContainerReport, service) || slices.ContainsFunc(r.Ports, withPort) {
+	if r.Reason != "" || !inventory.AsksFor(r.ContainerReport, service) || slices.ContainsFunc(r.Ports, withPort) {
 		return false
 	}
-	r.Reason, r.Advice, r.Detail = r.Ports[i].Reason, r.Ports[i].Advice, "port "+r.Ports[i].Port+"; "+r.Ports[i].Detail
-	return true
+	if len(faulty) == 1 {
+		r.Reason, r.Advice, r.Detail = faulty[0].Reason, faulty[0].Advice, "port "+faulty[0].Port+"; "+faulty[0].Detail
+	}
+	return len(faulty) > 0
 }
 
 func (r located) hasFaultOf(other located) bool {

@@ -43,7 +43,7 @@ type waitCommand struct {
 
 	subject
 	denied bool     // ACLs keep the catalog from this command
-	reader *cli.Env // asks for the causes then, as a member of the group docker may; nil once that has failed
+	reader *cli.Env // asks for the causes then, as a member of the group docker may; nil once that is refused too
 
 	localDomain string // domain with its datacenter, so that DNS does not fail over
 }
@@ -136,21 +136,46 @@ func (c *waitCommand) await(e *cli.Env, began time.Time) int {
 		if errors.Is(err, errOtherDomain) {
 			return e.Errorf("Error: %v", err)
 		}
-		asker := e
-		if detailed, ok := c.lookAsReader(); ok && err == nil {
-			asker, seen = c.reader, detailed
-			e.Agent.Refused(nil) // a token would show no more, so a failure must not ask for one
-		}
+		asker, seen, cancel := c.withCauses(e, seen, err)
 		hopeless := c.isID() && len(seen.local) == 1 && seen.local[0].final // a name may pass to another container
 		timedOut := c.timeout > 0 && time.Since(began) >= c.timeout
 		if hopeless || timedOut || backoff.Sleep(e.Ctx, waitPoll) != nil {
+			defer cancel()
 			return c.giveUp(asker, seen, err, time.Since(began))
 		}
 		if err == nil && seen.look != nil && time.Since(asked) >= causesPoll {
 			sayCauses(asker, seen, said)
 			asked = time.Now()
 		}
+		cancel()
 	}
+}
+
+// readerLimit bounds the search for causes beside a look in DNS, so that a slow server hardly delays the command.
+const readerLimit = 500 * time.Millisecond
+
+// withCauses repeats a look in DNS as a member of the group docker, and returns the environment for further requests.
+// Success stays that of DNS, whose line scripts read.
+func (c *waitCommand) withCauses(e *cli.Env, seen sighting, err error) (*cli.Env, sighting, context.CancelFunc) {
+	if !c.denied || c.reader == nil || err != nil {
+		return e, seen, func() {}
+	}
+	reader := *c.reader
+	var cancel context.CancelFunc
+	reader.Ctx, cancel = context.WithTimeout(e.Ctx, readerLimit)
+	detailed, err := c.lookInCatalog(&reader)
+	if isDenial(err) {
+		c.reader = nil
+	}
+	if _, enough := c.verdict(detailed); err != nil || enough {
+		return e, seen, cancel
+	}
+	e.Agent.Refused(nil) // a token would show no more, so a failure must not ask for one
+	return &reader, detailed, cancel
+}
+
+func isDenial(err error) bool {
+	return client.HasStatus(err, http.StatusForbidden) || errors.Is(err, errHidden)
 }
 
 func (c *waitCommand) giveUp(e *cli.Env, seen sighting, err error, waited time.Duration) int {
@@ -176,28 +201,11 @@ func (c *waitCommand) look(outer *cli.Env) (sighting, error) {
 	defer cancel()
 	if !c.denied {
 		seen, err := c.lookInCatalog(&e)
-		if c.denied = client.HasStatus(err, http.StatusForbidden) || errors.Is(err, errHidden); !c.denied {
+		if c.denied = isDenial(err); !c.denied {
 			return seen, err
 		}
 	}
 	return c.lookInDNS(&e)
-}
-
-// lookAsReader finds the causes that DNS does not tell. It never ends the wait with success, whose line scripts read.
-func (c *waitCommand) lookAsReader() (_ sighting, ok bool) {
-	if !c.denied || c.reader == nil {
-		return sighting{}, false
-	}
-	e := *c.reader
-	var cancel context.CancelFunc
-	e.Ctx, cancel = context.WithTimeout(e.Ctx, lookLimit)
-	defer cancel()
-	seen, err := c.lookInCatalog(&e)
-	if err != nil {
-		c.reader = nil
-	}
-	_, enough := c.verdict(seen)
-	return seen, err == nil && !enough
 }
 
 // shortID is the length of a container's ID as Docker prints it.

@@ -34,9 +34,9 @@ func (c *waitCommand) lookInDNS(e *cli.Env) (seen sighting, err error) {
 			inDNS := []string{container.name + ".container." + c.domain}
 			seen.local = append(seen.local, candidate{name: container.name, faults: faults, inDNS: inDNS})
 		}
-		if c.isID() && len(found) > 0 { // a whole ID is too long for a label in DNS
-			return seen, nil
-		}
+	}
+	if c.isID() && len(c.name) > 63 { // a whole ID is too long for a label in DNS
+		return seen, nil
 	}
 	for _, kind := range []string{"service", "container", "project"} {
 		targets, err := c.targets(e, c.name+"."+kind+"."+c.localDomain)
