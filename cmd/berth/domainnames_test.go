@@ -51,3 +51,22 @@ func TestDomain_ListAndRemoveHaveTheNames(t *testing.T) {
 		testutil.Equal(t, a.want("domain", "remove", step[0]), step[1])
 	}
 }
+
+// A lookup may wait for an upstream that is down, which must not keep a domain from being removed.
+func TestDomain_RemoveGoesByTheCatalogIfLookupsHang(t *testing.T) {
+	t.Parallel()
+	a := startLive(t)
+	a.restoreCatalog([]berth.CatalogOp{
+		labelled{labelKind: labelKinds[0], service: "wiki.example.com", host: "wiki.example.com", address: "127.0.6.1"}.registration("h1"),
+	})
+	a.want("domain", "add", "-proxy-labels", "example.com")
+	ended := make(chan struct{})
+	defer close(ended)
+	hanging := a.asOlderAgent(func(path string) {
+		if strings.Contains(path, "/resolve") {
+			<-ended
+		}
+	})
+	testutil.Equal(t, hanging.want("domain", "remove", "example.com"),
+		"Removed example.com.\nThese names no longer lead to their services: wiki.example.com.\n")
+}

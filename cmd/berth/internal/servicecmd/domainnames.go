@@ -2,6 +2,7 @@ package servicecmd
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -22,8 +23,9 @@ import (
 
 const (
 	namesPoll     = time.Second
-	namesPolls    = 10 // before `domain add` shows what it has
-	namesParallel = 16 // lookups, which may wait for an upstream
+	namesPolls    = 10              // before `domain add` shows what it has
+	namesParallel = 16              // lookups, which may wait for an upstream
+	lostLookups   = 3 * time.Second // for all of them, before `domain remove` goes by the catalog
 )
 
 // hostNames has the instances that have or propose each name.
@@ -53,18 +55,30 @@ func showNames(e *cli.Env, list []domains.Domain, changed bool) []listedName {
 }
 
 // namesThatNeed returns the names in DNS that no other domain allows. Of registrator.allow_hosts it knows only the default.
-func namesThatNeed(e *cli.Env, domain string) []string {
+func namesThatNeed(e *cli.Env, domain string) (lost []string) {
 	others, _ := e.Agent.Stale().Domains().List(e.Ctx) // a domain can be removed without this hint
 	others = slices.DeleteFunc(others, func(d domains.Domain) bool { return d.Name == domain })
 	names, _ := readNames(e, []domains.Domain{{Name: domain}})
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(names)), func(name string) bool {
-		if serviceurl.IsHostName(names[name][0]) {
-			r, _ := inventory.Resolve(e, name)
-			live := len(r.Answers) > 0 && inventory.WhyLeftAlone(e, r, name, names[name], inventory.Failovers(e)) == ""
-			return !live || domains.Proxied(others, name)
+	maps.DeleteFunc(names, func(name string, entries []*berth.HealthEntry) bool {
+		if serviceurl.IsHostName(entries[0]) {
+			return domains.Proxied(others, name)
 		}
 		return domains.Allows(others, domains.Shared, name)
 	})
+	hurried := *e
+	var cancel context.CancelFunc
+	hurried.Ctx, cancel = context.WithTimeout(e.Ctx, lostLookups)
+	defer cancel()
+	for _, x := range names.resolve(&hurried) {
+		live := len(x.Answers) > 0 && x.leftAlone == ""
+		if x.err != nil {
+			live = len(choice.Claiming(names[x.name])) > 0
+		}
+		if live || !serviceurl.IsHostName(names[x.name][0]) {
+			lost = append(lost, x.name)
+		}
+	}
+	return lost
 }
 
 func readNames(e *cli.Env, list []domains.Domain) (hostNames, error) {
@@ -115,33 +129,47 @@ func (n hostNames) awaitProof() bool {
 	return false
 }
 
-// print shows what the agent's DNS returns for each name, and below that why a host does not have it.
-func (n hostNames) print(e *cli.Env) (listed []listedName) {
-	names := slices.Sorted(maps.Keys(n))
-	rows, leftAlone := make([][]string, len(names)), make([]string, len(names))
-	failovers := inventory.Failovers(e)
+// resolvedName is what the agent's DNS returns for a name.
+type resolvedName struct {
+	berth.Resolution
+	err       error
+	name      string
+	leftAlone string // why it keeps an address that it has elsewhere
+}
+
+// resolve looks up all names, and returns them sorted.
+func (n hostNames) resolve(e *cli.Env) []resolvedName {
+	all, failovers := make([]resolvedName, len(n)), inventory.Failovers(e)
 	var g errgroup.Group
 	g.SetLimit(namesParallel)
-	for i, name := range names {
+	for i, name := range slices.Sorted(maps.Keys(n)) {
 		g.Go(func() error {
 			r, err := inventory.Resolve(e, name)
-			leftAlone[i] = inventory.WhyLeftAlone(e, r, name, n[name], failovers)
-			rows[i] = []string{name, leadsTo(r, err, n[name]), nameState(n[name], leftAlone[i] != "")}
+			all[i] = resolvedName{r, err, name, inventory.WhyLeftAlone(e, r, name, n[name], failovers)}
 			return nil
 		})
 	}
 	_ = g.Wait() // no function returns an error
-	e.Table(append([][]string{{"Name", "Leads to", "State"}}, rows...))
+	return all
+}
+
+// print shows what the agent's DNS returns for each name, and below that why a host does not have it.
+func (n hostNames) print(e *cli.Env) (listed []listedName) {
+	rows := [][]string{{"Name", "Leads to", "State"}}
 	affected := map[string][]string{} // by the reason
-	for i, name := range names {
-		listed = append(listed, listedName{name, rows[i][2]})
-		for k, a := range (choice.Rules{}).Assess(n[name]) {
-			why := cmp.Or(whyNotTaken(n[name][k].Node.Name, a), leftAlone[i])
-			if why != "" && !slices.Contains(affected[why], name) {
-				affected[why] = append(affected[why], name)
+	for _, x := range n.resolve(e) {
+		entries := n[x.name]
+		state := nameState(entries, x.leftAlone != "")
+		rows = append(rows, []string{x.name, leadsTo(x.Resolution, x.err, entries), state})
+		listed = append(listed, listedName{x.name, state})
+		for k, a := range (choice.Rules{}).Assess(entries) {
+			why := cmp.Or(whyNotTaken(entries[k].Node.Name, a), x.leftAlone)
+			if why != "" && !slices.Contains(affected[why], x.name) {
+				affected[why] = append(affected[why], x.name)
 			}
 		}
 	}
+	e.Table(rows)
 	for _, why := range slices.Sorted(maps.Keys(affected)) {
 		e.Printf("")
 		e.Paragraph("", plain.Line(strings.Join(affected[why], ", ")+": "+why+"."))
