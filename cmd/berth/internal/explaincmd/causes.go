@@ -20,7 +20,8 @@ import (
 // causes returns the first few open problems of these kinds that concern the name. The catalog does not show them: between two
 // crashes a container looks as if it were starting, and after the last one, or a host's reaping, its services are gone.
 func (m *nameMatch) causes(kinds ...problems.Kind) []problems.Problem {
-	if m.open == nil {
+	if !m.askedOpen { // a leader that is slow would be slow again
+		m.askedOpen = true
 		m.askBriefly(func(ctx context.Context, agent *client.Client) { m.open, _, _ = agent.Health().Problems(ctx) })
 	}
 	all := slices.DeleteFunc(slices.Clone(m.open), func(p problems.Problem) bool { return !slices.Contains(kinds, p.Kind) || !m.concerns(p) })

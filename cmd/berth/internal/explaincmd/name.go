@@ -34,8 +34,9 @@ type nameMatch struct {
 	hidden     bool                        // ACLs may hide a service of this name
 	resolved   map[string]berth.Resolution // see askDNS
 	open       []problems.Problem          // see causes
-	section    func()                      // begins a section of the output
-	err        error                       // the first that may have left something out
+	askedOpen  bool
+	section    func() // begins a section of the output
+	err        error  // the first that may have left something out
 }
 
 // explainName prints the containers and the services that a name means. The brief form begins with a URL, and the full
