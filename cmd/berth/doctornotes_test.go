@@ -51,6 +51,15 @@ func TestDoctor_HasItsNotesUnderALeaderOf060(t *testing.T) {
 		"Note: the proxy has not served x.lan on a. `berth explain NAME` says why.\n"
 	testutil.Equal(t, newFakeAgent(t, responses).ask(t, "doctor"), result{stdout: "No problems.\n", stderr: notes})
 
+	// The agent's members are not those of another datacenter, but a stray vote there needs none.
+	responses["GET /v1/catalog/services"] = `{}`
+	responses["GET /v1/operator/autopilot/state"] = `{"Leader": "a", "Voters": ["a", "b", "c", "d", "lost"], "Servers": {"lost": {},
+		"a": {"Name": "a", "Healthy": true}, "b": {"Name": "b", "Healthy": true},
+		"c": {"Name": "c", "Healthy": true}, "d": {"Name": "d", "Healthy": true}}}`
+	other := newFakeAgent(t, responses).ask(t, "doctor", "-datacenter", "dc2")
+	other.mustSay(t, 0, "Note: a vote belongs to no host", "remove-peer -id lost")
+	other.mustNotSay(t, "s4")
+
 	responses["GET /v1/catalog/service/consul"] = `[]` // a newer leader has left them out because they are dismissed
 	testutil.Equal(t, newFakeAgent(t, responses).ask(t, "doctor"), result{stdout: "No problems.\n"})
 }

@@ -58,11 +58,12 @@ func evaluateForOlderLeader(e *cli.Env, listed []problems.Problem) []problems.Pr
 	for id, s := range state.Servers {
 		facts.Autopilot.Servers = append(facts.Autopilot.Servers,
 			berth.ServerHealth{ID: id, Name: s.Name, Voter: slices.Contains(state.Voters, id), Healthy: s.Healthy, StableSince: s.StableSince})
+		facts.Members = append(facts.Members, berth.Member{Name: s.Name, Status: berth.MemberAlive}) // enough to count the votes
 	}
-	facts.Members, _ = e.Agent.Agent().Members(ctx, client.MemberQuery{})
+	members, _ := e.Agent.Agent().Members(ctx, client.MemberQuery{})
 	isLeader := func(m berth.Member) bool { return m.Tags["id"] == state.Leader }
-	if state.Leader == "" || !slices.ContainsFunc(facts.Members, isLeader) { // the members are those of another datacenter
-		return listed
+	if state.Leader != "" && slices.ContainsFunc(members, isLeader) { // else they are those of another datacenter
+		facts.Members = members
 	}
 	return facts.WithVotes(listed)
 }
