@@ -95,7 +95,8 @@ func (d *storage) readLog(first, last uint64, conf *newestConfiguration) (end Po
 		if n+1 < len(f.Log.Segments) {
 			to = min(s.MaxIndex, last)
 		}
-		found, err := scanFile(d.path("wal"), s, from, to, f.SumsFrom == 0 && to == last)
+		beyond := f.SumsFrom == 0 && to == last // else the writes after the last entry were cut off on purpose
+		found, err := scanFile(d.path("wal"), s, from, to, beyond)
 		if err != nil {
 			return end, d.gap(from, err)
 		}
@@ -124,7 +125,7 @@ func (d *storage) readLog(first, last uint64, conf *newestConfiguration) (end Po
 				conf.at = end
 			}
 		}
-		if found.bad > last {
+		if beyond && found.bad > last {
 			return end, d.gap(found.bad, errGoesOn)
 		}
 	}

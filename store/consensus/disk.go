@@ -175,7 +175,7 @@ func (d *storage) Close() error {
 		errs = append(errs, d.w.Close())
 	}
 	if d.rec != nil {
-		errs = append(errs, d.rec.Close())
+		errs = append(errs, d.rec.f.Close())
 	}
 	return errors.Join(errs...)
 }

@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	wal "github.com/hashicorp/raft-wal"
+	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
 
 	"berth/internal/testkit/testutil"
 )
@@ -97,19 +100,42 @@ func TestDisk_OpensAfterItsEndWasTakenBack(t *testing.T) {
 	testutil.Equal(t, first, uint64(6))
 }
 
-// After a failed write, which seals the library's log, the next write opens it again.
+// Releases up to 0.6.0 cut a file without writing its index.
+func TestDisk_OpensACutFileWithoutAnIndex(t *testing.T) {
+	dir := t.TempDir()
+	d := open(t, dir)
+	put(t, d, 1, 20, "old")
+	testutil.NoError(t, errors.Join(d.truncated(11), d.w.Close(), d.rotate(&segments{last: 10}), d.Close()))
+	d = open(t, dir)
+	defer d.Close()
+	f, _ := d.rec.now()
+	testutil.Equal(t, f.Log.Segments[0].IndexStart, uint64(0))
+	wantError(t, d.GetLog(11, new(raft.Log)), raft.ErrLogNotFound)
+	put(t, d, 11, 11, "new")
+	var got raft.Log
+	for i, want := range map[uint64]string{1: "old 1", 10: "old 10", 11: "new 11"} {
+		testutil.NoError(t, d.GetLog(i, &got))
+		testutil.Equal(t, string(got.Data), want)
+	}
+}
+
+// The library refuses all writes once it has failed to begin the next file, as on a full disk.
 func TestDisk_RecoversAfterAFailedWrite(t *testing.T) {
 	d := open(t, t.TempDir())
 	defer d.Close()
-	put(t, d, 1, 1, "one")
 	testutil.NoError(t, d.SetUint64([]byte("CurrentTerm"), 7))
-	d.w.Close() // any error of the library's log does
-	if err := d.StoreLog(&raft.Log{Index: 2, Term: 1}); err == nil {
-		t.Fatal("a write to a closed log succeeded")
+	obstacle := d.path("wal", segment.FileName(types.SegmentInfo{BaseIndex: 2, ID: 1}))
+	testutil.NoError(t, os.Mkdir(obstacle, 0o700))
+	large := strings.Repeat("x", d.opt.SegmentBytes)
+	put(t, d, 1, 1, large)
+	wantError(t, d.StoreLog(&raft.Log{Index: 2, Term: 1}), wal.ErrSealed)
+	testutil.NoError(t, os.Remove(obstacle))
+	if d.w.StoreLog(&raft.Log{Index: 2, Term: 1}) == nil {
+		t.Fatal("the library has recovered by itself: reopen may no longer be needed")
 	}
 	put(t, d, 2, 2, "two")
 	var got raft.Log
-	for i, want := range []string{"one 1", "two 2"} {
+	for i, want := range []string{large + " 1", "two 2"} {
 		testutil.NoError(t, d.GetLog(uint64(i+1), &got))
 		testutil.Equal(t, string(got.Data), want)
 	}
@@ -250,9 +276,15 @@ func TestDisk_RefusesAnotherNodeID(t *testing.T) {
 
 // A server that is alone goes on with what is left of its log when its operator says so.
 func TestDisk_LossIsAcceptedByAFile(t *testing.T) {
+	t.Run("in the newest file", func(t *testing.T) { acceptsLoss(t, "") })
+	t.Run("in a full file", func(t *testing.T) { acceptsLoss(t, strings.Repeat("x", 1<<20)) })
+}
+
+func acceptsLoss(t *testing.T, filler string) {
 	dir := t.TempDir()
 	d := open(t, dir)
 	put(t, d, 1, 20, "entry")
+	put(t, d, 21, 22, filler)
 	testutil.NoError(t, d.Close())
 	flipText(t, dir, "entry 12")
 	refused(t, dir, "log entry 12", filepath.Join(dir, acceptLoss))

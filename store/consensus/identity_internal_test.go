@@ -56,7 +56,7 @@ func withFacts(t *testing.T, text string) (dir string) {
 	dir = t.TempDir()
 	r, err := createRecord(dir, facts{})
 	testutil.NoError(t, err)
-	testutil.NoError(t, errors.Join(r.factsAt.store([]byte(text), true), r.Close()))
+	testutil.NoError(t, errors.Join(r.factsAt.store([]byte(text), true), r.f.Close()))
 	return dir
 }
 

@@ -40,9 +40,8 @@ func caught(err *error) {
 	}
 }
 
-// read and write run f with the open log. After a failed write, for example on a full disk, the library's log accepts no
-// more writes. So the log is opened again before the next write, as soon as the disk has space. The server recovers
-// without a restart.
+// read and write run f with the open log. The library accepts no more writes after it has failed to begin a file, for example
+// on a full disk, and takes a failed seal for done. So after any failure the log is opened again, as soon as the disk has space.
 func (d *storage) read(f func(*wal.WAL) error) error {
 	d.mu.RLock()
 	defer d.mu.RUnlock()

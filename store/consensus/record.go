@@ -249,10 +249,11 @@ func (r *record) commit(index uint64) {
 	}
 }
 
-func (r *record) Close() error { return r.f.Close() }
-
 // The log's library keeps its list of files here.
 var _ types.MetaStore = (*record)(nil)
+
+// Close leaves the file open: the library calls it with each close of the log, which the record outlasts.
+func (r *record) Close() error { return nil }
 
 // Load returns the list of the log's files.
 func (r *record) Load(string) (types.PersistentState, error) {

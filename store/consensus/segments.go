@@ -10,10 +10,9 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// segments opens the files of raft's log. When a new leader removes the end of a full segment, raft-wal 0.4.0 seals the
-// segment without writing the index that it needs to find entries in sealed segments (hashicorp/raft-wal#31). The entries are
-// there, but the library cannot open the log again. So this type reads the whole segment and makes the index again, as the
-// library does for an unsealed segment.
+// segments opens the files of raft's log. Releases up to 0.6.0 sealed a segment whose end a new leader had removed without
+// writing its index (hashicorp/raft-wal#31), and the library cannot open such a log. So this type reads the whole segment, as
+// the library does for an unsealed one.
 type segments struct {
 	types.SegmentFiler
 	full bool // the newest segment takes no more entries, see rotate
