@@ -58,8 +58,9 @@ type effective struct {
 
 	servicesByName idIndex
 
-	withHosts    idSet                        // the services whose definitions have Hosts
-	hostsChanged bool                         // one of those has changed since reviewHosts
+	byHost       idIndex                      // one of Hosts -> the IDs of the services that have it
+	unreviewed   idSet                        // of those, the ones that have changed since ServicesToReview
+	hostsChanged bool                         // one has changed since reviewHosts
 	grants       map[string]map[string]string // see GrantHosts
 }
 
@@ -67,7 +68,7 @@ func newEffective() effective {
 	return effective{
 		services: idMap[*localService]{}, checks: idMap[*localCheck]{},
 		byService: newIndex(), aliases: newIndex(), servicesByName: newIndex(),
-		withHosts: idSet{}, grants: map[string]map[string]string{},
+		byHost: newIndex(), unreviewed: idSet{}, grants: map[string]map[string]string{},
 	}
 }
 

@@ -3,6 +3,7 @@ package agent
 import (
 	"encoding/json"
 	"maps"
+	"strings"
 
 	"berth"
 	"berth/internal/datadir"
@@ -19,12 +20,32 @@ type savedGrant struct {
 }
 
 // ServicesWithHosts returns the ID, Name and Hosts of the services that have Hosts. Meta is their last grant.
-func (a *Agent) ServicesWithHosts() []berth.ServiceDefinition {
+func (a *Agent) ServicesWithHosts() []berth.ServiceDefinition { return a.ServicesToReview(nil, true) }
+
+// ServicesToReview returns all of ServicesWithHosts, or those that have one of these fully qualified names, or a name of
+// a service that has changed since the last call. It ends the grants of services that have lost their Hosts.
+func (a *Agent) ServicesToReview(names []string, all bool) (defs []berth.ServiceDefinition) {
 	h := a.host
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var defs []berth.ServiceDefinition
-	for id := range h.withHosts {
+	ids := idSet{}
+	for id := range h.unreviewed {
+		if svc := h.services.get(id); svc != nil && svc.row.ID == id && len(svc.want.def.Hosts) > 0 {
+			names = append(names, svc.want.def.Hosts...)
+		} else if !h.closed {
+			h.endGrant(id)
+		}
+	}
+	h.unreviewed = idSet{}
+	if all {
+		for _, sharing := range h.byHost.idMap {
+			maps.Copy(ids, sharing)
+		}
+	}
+	for _, name := range names {
+		maps.Copy(ids, h.byHost.get(strings.TrimSuffix(name, ".")))
+	}
+	for id := range ids {
 		def := h.services.get(id).want.def
 		defs = append(defs, berth.ServiceDefinition{ID: id, Name: def.Name, Hosts: def.Hosts, Meta: h.grants[id]})
 	}
@@ -33,32 +54,42 @@ func (a *Agent) ServicesWithHosts() []berth.ServiceDefinition {
 
 // GrantHosts adds metadata, such as berth.MetaNames, to ServicesWithHosts by their IDs. It replaces all earlier grants.
 func (a *Agent) GrantHosts(grants map[string]map[string]string) {
+	for id, meta := range grants {
+		a.Grant(id, meta)
+	}
 	h := a.host
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.closed || maps.EqualFunc(h.grants, grants, maps.Equal) {
+	for id := range h.grants {
+		if grants[id] == nil && !h.closed {
+			h.endGrant(id)
+		}
+	}
+}
+
+// Grant is GrantHosts for one service, and keeps the other grants.
+func (a *Agent) Grant(id string, meta map[string]string) {
+	h := a.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.closed || maps.Equal(h.grants[id], meta) {
 		return
 	}
-	for id := range h.grants {
-		if grants[id] == nil {
-			h.registrations.Remove(keyGrant + id)
-		}
+	h.grants[id] = meta
+	_ = h.registrations.Set(keyGrant+id, savedGrant{datadir.GrantedHosts.Version, meta}) // strings can be encoded
+	if old := h.services.get(id); old != nil {
+		row := *old.row // with the tags that others may have set
+		row.Meta = h.grantedRow(old.want).Meta
+		h.why = h.dirty.why[keyService+id] // of a registration that is not written yet
+		h.putService(row.ID, old, &localService{src: old.src, want: old.want, row: &row})
+		h.why = berth.Origin{}
 	}
-	before := h.grants
-	h.grants = grants
-	for id, meta := range grants {
-		if maps.Equal(before[id], meta) {
-			continue
-		}
-		_ = h.registrations.Set(keyGrant+id, savedGrant{datadir.GrantedHosts.Version, meta}) // strings can be encoded
-		if old := h.services.get(id); old != nil {
-			row := *old.row // with the tags that others may have set
-			row.Meta = h.grantedRow(old.want).Meta
-			h.why = h.dirty.why[keyService+id] // of a registration that is not written yet
-			h.putService(row.ID, old, &localService{src: old.src, want: old.want, row: &row})
-			h.why = berth.Origin{}
-		}
-	}
+	signal.Wake(h.flush)
+}
+
+func (h *host) endGrant(id string) {
+	delete(h.grants, id)
+	h.registrations.Remove(keyGrant + id)
 	signal.Wake(h.flush)
 }
 
@@ -81,6 +112,7 @@ func (h *host) loadGrant(id string, value []byte) error {
 	var grant savedGrant
 	err := json.Unmarshal(value, &grant)
 	h.grants[id] = grant.Meta
+	h.unreviewed.add(id)
 	return err
 }
 

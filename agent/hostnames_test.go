@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -26,6 +27,33 @@ func TestAgent_HostsAndTheirGrantOutlastARestart(t *testing.T) {
 		testutil.Equal(t, len(o.a.Services()[0].Meta), 0)
 		testutil.Equal(t, len(o.a.ServicesWithHosts()), 0)
 	})
+}
+
+func TestAgent_HasOnlyRivalsOfAChangeReviewed(t *testing.T) {
+	a := newAgent(t, testConfig(newFake()))
+	defer start(t, a)()
+	register := func(name string, hosts ...string) {
+		testutil.NoError(t, a.RegisterService(t.Context(), &berth.ServiceDefinition{Name: name, Hosts: hosts}, false))
+	}
+	review := func(names ...string) (ids []string) {
+		for _, def := range a.ServicesToReview(names, false) {
+			ids = append(ids, def.ID+def.Meta["granted"])
+		}
+		return slices.Sorted(slices.Values(ids))
+	}
+	register("nas", "nas.lan", "disk.lan")
+	register("tv", "tv.lan")
+	a.GrantHosts(map[string]map[string]string{"nas": {"granted": "!"}, "tv": {"granted": "!"}})
+	testutil.Equal(t, review(), []string{"nas!", "tv!"})
+	testutil.Equal(t, len(review()), 0)
+	testutil.Equal(t, review("tv.lan.", "radio.lan."), []string{"tv!"})
+	register("backup", "disk.lan")
+	testutil.Equal(t, review(), []string{"backup", "nas!"})
+
+	register("tv")
+	testutil.Equal(t, len(review("tv.lan.")), 0)
+	register("tv", "tv.lan")
+	testutil.Equal(t, review(), []string{"tv"})
 }
 
 func TestAgent_RefusesWrongHosts(t *testing.T) {

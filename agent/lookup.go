@@ -40,19 +40,23 @@ func (x idIndex) remove(key, id string) {
 func (e *effective) setService(id string, svc *localService) {
 	if old := e.services.get(id); old != nil {
 		e.servicesByName.remove(old.row.Name, old.row.ID)
-		e.hostsChanged = e.hostsChanged || len(old.want.def.Hosts) > 0
-		delete(e.withHosts, old.row.ID)
+		e.indexHosts(old.row.ID, old, e.byHost.remove)
 	}
 	if svc == nil {
 		e.services.remove(id)
 		return
 	}
 	e.services.set(id, svc)
-	if len(svc.want.def.Hosts) > 0 {
-		e.hostsChanged = true
-		e.withHosts.add(id)
-	}
+	e.indexHosts(id, svc, e.byHost.add)
 	e.servicesByName.add(svc.row.Name, id)
+}
+
+func (e *effective) indexHosts(id string, svc *localService, change func(host, id string)) {
+	for _, host := range svc.want.def.Hosts {
+		change(host, id)
+		e.hostsChanged = true
+		e.unreviewed.add(id)
+	}
 }
 
 // attach makes c the effective check with its ID.

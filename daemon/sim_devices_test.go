@@ -88,3 +88,20 @@ func TestDevice_InAFileFollowsTheDomainsAndTheOwner(t *testing.T) {
 		c.within(usual, func() error { return err }, s.mentions("/v1/catalog/service/nas", `"nas.example.com."`, false))
 	})
 }
+
+// Neither agent can refuse the name, because each lacks the other's claim.
+func TestDevice_YieldsToAClaimThatWasMadeAtTheSameTime(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		c.start(1, 1)
+		s, h := c.servers[0], c.clients[0]
+		s.mustPut("/v1/domain/example.com", "{}")
+		time.Sleep(time.Second)
+		c.cut(h, s)
+		s.mustPut("/v1/agent/service/register", nasBody)
+		h.mustPut("/v1/agent/service/register", `{"Name":"other","Address":"192.0.2.8","Hosts":["nas.example.com"]}`)
+		c.heal()
+		c.within(usual, s.mentions("/v1/health/problems", "the service nas on s1", true), h.hasNASAt(nasAddress))
+		s.mustPut("/v1/agent/service/deregister/nas", "")
+		c.within(2*time.Minute, s.hasNASAt("192.0.2.8"))
+	})
+}

@@ -10,9 +10,9 @@ import (
 	"context"
 	"log/slog"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"berth"
@@ -22,6 +22,9 @@ import (
 
 // Grace is how long a contested name waits for its owner.
 const Grace = time.Minute
+
+// maxChanged is the number of changed names from which all are decided again.
+const maxChanged = 1024
 
 // Catalog is the agent's view of the catalog.
 type Catalog interface {
@@ -46,9 +49,10 @@ type Config struct {
 // Arbiter stands between the registrator and the agent, and removes the names that other services
 // own from the containers' definitions. It also decides the names of the agent's other Definitions.
 type Arbiter struct {
-	cfg   Config
-	wake  chan struct{}
-	saved []byte // the content of the file; belongs to Run
+	cfg     Config
+	changed *signal.Queue[string] // names that an instance got or lost since the last decision; wakes Run
+	settled atomic.Bool           // the Definitions were decided by the present domains and catalog, except for those names
+	saved   []byte                // the content of the file; belongs to Run
 
 	mu        sync.Mutex // guards what follows
 	started   bool       // the registrator has called Replace
@@ -59,7 +63,7 @@ type Arbiter struct {
 
 // New returns an Arbiter that knows the conflicts of the agent's last run.
 func New(cfg Config) (*Arbiter, error) {
-	a := &Arbiter{cfg: cfg, wake: make(chan struct{}, 1), conflicts: map[claim]*conflict{}}
+	a := &Arbiter{cfg: cfg, changed: signal.NewQueue[string](maxChanged), conflicts: map[claim]*conflict{}}
 	if err := a.load(); err != nil {
 		return nil, err
 	}
@@ -75,19 +79,23 @@ func (a *Arbiter) Replace(source string, desired []berth.ServiceDefinition) erro
 	hadConflicts := len(a.conflicts) > 0
 	a.published = a.decide(time.Now())
 	if hadConflicts || len(a.conflicts) > 0 {
-		signal.Wake(a.wake)
+		a.changed.Put()
 	}
 	return a.cfg.Replace(source, a.published)
 }
 
 // CatalogChanged takes the store's changes. It never blocks.
 func (a *Arbiter) CatalogChanged(changes []berth.Change) {
-	// The service of a proxied name has dots, and its paths may have changed.
-	matters := func(c berth.Change) bool {
-		return c.All || c.Domains || c.Host != "" || strings.Contains(c.Service, ".")
-	}
-	if slices.ContainsFunc(changes, matters) {
-		signal.Wake(a.wake)
+	for _, c := range changes {
+		switch {
+		case c.All, c.Domains:
+			a.settled.Store(false)
+			a.changed.Put()
+		case c.Host != "":
+			a.changed.Put(c.Host)
+		case strings.Contains(c.Service, "."): // it may be that of a proxied name, whose paths have changed
+			a.changed.Put()
+		}
 	}
 }
 
@@ -114,7 +122,7 @@ func (a *Arbiter) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			a.save()
 			return nil
-		case <-a.wake:
+		case <-a.changed.Wake():
 		case <-poll:
 		}
 	}
@@ -123,23 +131,20 @@ func (a *Arbiter) Run(ctx context.Context) error {
 // Review decides at once, after a change of the Definitions.
 func (a *Arbiter) Review() {
 	a.review()
-	signal.Wake(a.wake)
+	a.changed.Put()
 }
 
 // review decides again, and reports whether a name waits for an absent owner, or for the domains.
 func (a *Arbiter) review() (waiting bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, known := a.cfg.Domains()
 	if next := a.decide(time.Now()); a.started && !reflect.DeepEqual(next, a.published) {
 		a.published = next
 		if err := a.cfg.Replace(berth.SourceDocker, next); err != nil {
 			a.cfg.Logger.Warn("updating the containers' host names failed", "err", err)
 		}
 	}
-	if len(a.cfg.Definitions.ServicesWithHosts()) > 0 {
-		waiting = !known // no change of the catalog says that it has caught up
-	}
+	waiting = !a.settled.Load() // no change of the catalog says that the domains have become known
 	for _, c := range a.conflicts {
 		waiting = waiting || !c.Borrowed && !c.ownerLeft.IsZero()
 	}

@@ -77,8 +77,8 @@ func (c *cluster) replace(node string, defs []berth.ServiceDefinition) {
 
 type noDefinitions struct{}
 
-func (noDefinitions) ServicesWithHosts() []berth.ServiceDefinition { return nil }
-func (noDefinitions) GrantHosts(map[string]map[string]string)      {}
+func (noDefinitions) ServicesToReview([]string, bool) []berth.ServiceDefinition { return nil }
+func (noDefinitions) Grant(string, map[string]string)                           {}
 
 func (c *cluster) start(node, dir string) (stop func()) {
 	a, err := New(Config{

@@ -57,15 +57,17 @@ func borrows(s *berth.ServiceInstance, c claim) bool {
 // decide updates the conflicts and the grants, and returns the containers' definitions that the agent shall register.
 func (a *Arbiter) decide(now time.Time) []berth.ServiceDefinition {
 	wanted := map[claim]string{} // the container, or else the instance, of each claim
-	others := a.definitions()
-	for _, def := range others {
-		for _, c := range claims(def.Name, def.Meta) {
-			wanted[c] = def.ID
-		}
-	}
 	for _, def := range a.desired {
 		for _, c := range claims(def.Name, def.Meta) {
 			wanted[c] = def.Meta[berth.MetaContainer]
+		}
+	}
+	others := a.definitions(wanted)
+	for _, def := range others {
+		for _, c := range claims(def.Name, def.Meta) {
+			if _, ofContainer := wanted[c]; !ofContainer {
+				wanted[c] = def.ID
+			}
 		}
 	}
 	catalog := a.cfg.Catalog()

@@ -13,8 +13,8 @@ import (
 
 // Definitions are the services of files and of the API that ask for host names. The agent has them.
 type Definitions interface {
-	ServicesWithHosts() []berth.ServiceDefinition
-	GrantHosts(metaByID map[string]map[string]string)
+	ServicesToReview(names []string, all bool) []berth.ServiceDefinition
+	Grant(id string, meta map[string]string)
 }
 
 // Admit refuses a definition that would not get all its Hosts, so that the caller learns why.
@@ -42,13 +42,25 @@ func takenBy(service, node string) string {
 	return fmt.Sprintf("the service %s on %s had this name first; remove it there, or choose another", service, node)
 }
 
-// definitions returns the agent's services with Hosts. Their metadata claims the names that the domains allow.
-func (a *Arbiter) definitions() []berth.ServiceDefinition {
-	defs := a.cfg.Definitions.ServicesWithHosts()
+// definitions returns the agent's services with Hosts whose grants may change: a name depends only on its own claimants and
+// on the domains. Their metadata claims the names that the domains allow.
+func (a *Arbiter) definitions(containers map[claim]string) []berth.ServiceDefinition {
+	names := a.changed.Drain()
+	all := !a.settled.Swap(true) || len(names) == maxChanged
+	for c := range containers {
+		names = append(names, c.Name)
+	}
+	for c := range a.conflicts {
+		names = append(names, c.Name)
+	}
+	defs := a.cfg.Definitions.ServicesToReview(names, all)
 	if len(defs) == 0 {
 		return nil
 	}
 	list, known := a.cfg.Domains()
+	if !known {
+		a.settled.Store(false)
+	}
 	for i := range defs {
 		def := &defs[i]
 		granted := strings.Fields(def.Meta[berth.MetaNames])
@@ -69,7 +81,6 @@ func (a *Arbiter) definitions() []berth.ServiceDefinition {
 
 // grant gives the services of definitions the names that no other service owns.
 func (a *Arbiter) grant(defs []berth.ServiceDefinition) {
-	grants := map[string]map[string]string{}
 	for _, def := range defs {
 		for _, host := range def.Hosts {
 			if c := a.conflicts[newClaim(host+".", def.Name)]; c != nil && !c.Borrowed {
@@ -77,9 +88,8 @@ func (a *Arbiter) grant(defs []berth.ServiceDefinition) {
 			}
 		}
 		a.rewrite(&def)
-		grants[def.ID] = def.Meta
+		a.cfg.Definitions.Grant(def.ID, def.Meta)
 	}
-	a.cfg.Definitions.GrantHosts(grants)
 }
 
 // refuse keeps the first reason, for `berth doctor`.

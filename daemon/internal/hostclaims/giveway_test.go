@@ -12,11 +12,11 @@ import (
 // oneDevice is an agent with one service that has Hosts.
 type oneDevice struct{ def berth.ServiceDefinition }
 
-func (d *oneDevice) ServicesWithHosts() []berth.ServiceDefinition {
+func (d *oneDevice) ServicesToReview([]string, bool) []berth.ServiceDefinition {
 	return []berth.ServiceDefinition{d.def}
 }
 
-func (d *oneDevice) GrantHosts(grants map[string]map[string]string) { d.def.Meta = grants[d.def.ID] }
+func (d *oneDevice) Grant(_ string, meta map[string]string) { d.def.Meta = meta }
 
 func TestGiveWay_ASavedGrant(t *testing.T) {
 	for title, x := range map[string]struct {

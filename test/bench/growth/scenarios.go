@@ -49,6 +49,10 @@ func scenarios() []scenario {
 			{what: "read the health of each of the %s at the agent, by ID and name", run: each(readHealth)},
 			{what: "deregister each of the %s", run: each(deregisterService)},
 		}},
+		{name: "devices", size: 300, jobs: []job{
+			{what: "register %s devices with a host name each", run: each(registerDevice)},
+			{what: "deregister each of the %s devices", run: each(deregisterService)},
+		}},
 		{name: "catalog", size: 300, jobs: []job{
 			{what: "register %s instances on one node in the catalog", run: each(registerOnOneNode)},
 			{what: "deregister that node with its %s instances", run: deregisterNode},
@@ -100,6 +104,11 @@ func expect(what string, got, want int) error {
 func registerService(ctx context.Context, a *agent, i int) error {
 	def := object{"Name": serviceName(i), "Port": 8000, "Check": object{"TTL": "1h"}}
 	return a.app.Put(ctx, "/v1/agent/service/register", nil, def, nil)
+}
+
+func registerDevice(ctx context.Context, a *agent, i int) error {
+	def := object{"Name": serviceName(i), "Address": address(i), "Hosts": []string{serviceName(i) + ".home.arpa"}}
+	return a.admin.Put(ctx, "/v1/agent/service/register", nil, def, nil)
 }
 
 func passCheck(ctx context.Context, a *agent, i int) error {
