@@ -151,7 +151,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 	s.raft, err = s.formation.OpenRaft(consensus.Options{
 		Dir: s.dataDir.Join(datadir.Raft.Name), ID: s.self.ID, Addr: s.self.Addr, Settings: s.cfg.Raft.settings(),
 		Logger: s.log, Network: raftNetwork{s.rpc.Transport, s.credentials.Revoked}, AddressOf: s.directory.AddressOf,
-		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal,
+		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal, OnHeartbeat: s.meter.Heard,
 		IsOlder: s.directory.IsOlder, MayRemove: func(id string) error { return s.quorumRule().Check(context.Background(), id) },
 	})
 	if err != nil {

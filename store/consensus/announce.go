@@ -6,22 +6,35 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The library tells followers of a commit only with the next entries, or after one to two
-// CommitTimeouts. Until then neither they nor the clients that follow them see the change. So a
-// pipeline sends the library's empty request as soon as there is a commit to tell of.
-
-// announcePause spaces these requests. Under load the next entries carry the news anyway.
-const announcePause = 5 * time.Millisecond
-
-// idleAppend is the CommitTimeout. At twice the library's default, it halves an idle leader's empty requests.
-const idleAppend = 100 * time.Millisecond
+// The library sends a follower an empty request every one to two CommitTimeouts, for two purposes. It tells of commits, which
+// a pipeline does sooner, so that clients need not wait for a change. And it keeps the contact while a heartbeat waits for a
+// lost packet, on another connection. So a pipeline leaves these requests out while it has no news and heartbeats are prompt.
+const (
+	announcePause = 5 * time.Millisecond   // between two announcements; under load the next entries carry the news anyway
+	idleAppend    = 100 * time.Millisecond // the CommitTimeout
+	lateAfter     = 50 * time.Millisecond  // a heartbeat without a response is late
+	waryFor       = 10 * time.Second       // after a late or failed heartbeat, to any follower
+	maxQuiet      = 5 * time.Second        // so that a broken pipeline is found before a write needs it
+)
 
 // commitSource tells a leader's pipelines what is committed.
 type commitSource interface {
-	// nextCommit is closed when more entries have been committed.
+	// nextCommit is closed when more entries have been committed, or a heartbeat is late.
 	nextCommit() <-chan struct{}
 	// commitIn returns the commit index, or 0 if the term has ended.
 	commitIn(term uint64) uint64
+	// wary reports whether a heartbeat has been late within waryFor.
+	wary() bool
+}
+
+func (l *Log) heartbeatIsLate() {
+	l.lateAt.Store(new(time.Now()))
+	l.commits.Fire()
+}
+
+func (l *Log) wary() bool {
+	at := l.lateAt.Load()
+	return at != nil && time.Since(*at) < waryFor
 }
 
 func (l *Log) nextCommit() <-chan struct{} { return l.commits.Wait() }
@@ -38,13 +51,17 @@ func (l *Log) commitIn(term uint64) uint64 {
 	return 0
 }
 
-// AppendEntries queues a request of the library.
+// AppendEntries queues a request of the library, which does not use the future.
 func (p *pipeline) AppendEntries(
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) (raft.AppendFuture, error) {
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	p.sequel = *req
+	noNews := len(req.Entries) == 0 && req.LeaderCommitIndex <= p.sequel.LeaderCommitIndex
+	if noNews && time.Since(p.sentAt) < maxQuiet && !p.leader.wary() {
+		return nil, nil
+	}
+	p.sequel, p.sentAt = *req, time.Now()
 	p.sequel.Entries = nil
 	if n := len(req.Entries); n > 0 {
 		p.sequel.PrevLogEntry, p.sequel.PrevLogTerm = req.Entries[n-1].Index, req.Entries[n-1].Term
@@ -57,10 +74,10 @@ func (p *pipeline) AppendEntries(
 }
 
 // announceCommits runs until the pipeline is closed or broken.
-func (p *pipeline) announceCommits(commits commitSource) {
+func (p *pipeline) announceCommits() {
 	for {
-		next := commits.nextCommit()
-		announced, err := p.announce(commits)
+		next := p.leader.nextCommit()
+		announced, err := p.announce()
 		if err != nil {
 			return // the library gets the same error with its next request
 		}
@@ -78,16 +95,17 @@ func (p *pipeline) announceCommits(commits commitSource) {
 	}
 }
 
-// announce sends the commit index if it is news. If the follower has not been sent all committed
-// entries, the library is about to send them, and the index with them.
-func (p *pipeline) announce(commits commitSource) (announced bool, err error) {
+// announce sends the commit index if it is news, or in place of a late heartbeat. If the follower has not been sent all
+// committed entries, the library is about to send them, and the index with them.
+func (p *pipeline) announce() (announced bool, err error) {
 	p.sending.Lock()
 	defer p.sending.Unlock()
-	index := commits.commitIn(p.sequel.Term)
-	if index <= p.sequel.LeaderCommitIndex || index > p.sequel.PrevLogEntry {
+	index := p.leader.commitIn(p.sequel.Term)
+	due := index > p.sequel.LeaderCommitIndex || index > 0 && p.leader.wary() && time.Since(p.sentAt) > idleAppend
+	if !due || index > p.sequel.PrevLogEntry {
 		return false, nil
 	}
-	p.sequel.LeaderCommitIndex = index
+	p.sequel.LeaderCommitIndex, p.sentAt = index, time.Now()
 	req := p.sequel
 	_, err = p.AppendPipeline.AppendEntries(&req, new(raft.AppendEntriesResponse))
 	return true, err

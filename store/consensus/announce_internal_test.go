@@ -15,11 +15,14 @@ import (
 // fakeLeader is both ends of a pipeline: it has a commit index, and keeps what is sent.
 type fakeLeader struct {
 	term, commit atomic.Uint64
+	late         atomic.Bool
 	commits      signal.Broadcast
 	sent         chan raft.AppendEntriesRequest
 }
 
 func (f *fakeLeader) nextCommit() <-chan struct{} { return f.commits.Wait() }
+
+func (f *fakeLeader) wary() bool { return f.late.Load() }
 
 func (f *fakeLeader) commitIn(term uint64) uint64 {
 	if term != f.term.Load() {
@@ -80,6 +83,39 @@ func TestPipeline_AnnouncesCommitsOfEntriesThatItHasSent(t *testing.T) {
 		testutil.Equal(t, len(leader.sent), 0)
 		send(9, 8)
 		announced(9)
+	})
+}
+
+func TestPipeline_LeavesOutEmptyRequestsOnlyWhileHeartbeatsArePrompt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := &fakeLeader{sent: make(chan raft.AppendEntriesRequest, 100)}
+		leader.term.Store(3)
+		leader.commit.Store(7)
+		p := newPipeline(leader, "", leader)
+		defer p.Close()
+		sent := func() (n int) {
+			for synctest.Wait(); len(leader.sent) > 0; n++ {
+				<-leader.sent
+			}
+			return n
+		}
+		idle := func(length time.Duration, commit uint64) int {
+			for range length / idleAppend {
+				_, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, PrevLogTerm: 3, LeaderCommitIndex: commit}, nil)
+				testutil.NoError(t, err)
+				time.Sleep(idleAppend)
+			}
+			return sent()
+		}
+		testutil.Equal(t, idle(2*maxQuiet, 7), 2)
+		testutil.Equal(t, idle(time.Second, 7), 1)
+		leader.commit.Store(8)
+		testutil.Equal(t, idle(time.Second, 8), 1)
+
+		leader.late.Store(true)
+		leader.commits.Fire()
+		testutil.Equal(t, sent(), 1) // before the library's next one
+		testutil.Equal(t, idle(time.Second, 8), 10)
 	})
 }
 

@@ -74,10 +74,12 @@ type Options struct {
 	// IsOlder reports whether a server is known to run a release whose requests name no recipient.
 	IsOlder func(id string) bool
 	// OnBlank is called while a follower refuses to count as a voter, because it has lost its data. The leader must remove
-	// it and add it again. Like the next two, it must only signal.
+	// it and add it again. Like the next three, it must only signal.
 	OnBlank func(id string)
 	// OnCalled gets the address of each server that sends a request, while this one has never had another voter.
 	OnCalled func(addr string)
+	// OnHeartbeat gets the commit index of a leader's heartbeat, which those of 0.2.0 and older lack.
+	OnHeartbeat func(committed uint64)
 	// OnDiverged is called once, when a leader contradicts committed entries. Call Stop, which sets the files aside, and
 	// open the log again.
 	OnDiverged func()
@@ -112,7 +114,8 @@ type Log struct {
 	notify chan bool // leadership gained and lost, in order
 	batch  *batcher
 
-	commits  signal.Broadcast // a batch of this leader is committed
+	commits  signal.Broadcast          // see nextCommit
+	lateAt   atomic.Pointer[time.Time] // see wary
 	identity identity
 	timeouts timeouts
 	tuning   tuning

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -15,21 +16,23 @@ import (
 type pipeline struct {
 	raft.AppendPipeline
 	to      raft.ServerID
+	leader  commitSource
 	answers chan raft.AppendFuture
 	close   sync.Once
 	closed  chan struct{}
 	running sync.WaitGroup
 
-	sending signal.Mutex              // held during a send, and guards sequel
+	sending signal.Mutex              // held during a send, and guards the next two
 	sequel  raft.AppendEntriesRequest // without entries, and follows the last request (announce.go)
-	sent    chan struct{}             // has one slot: entries have been sent
+	sentAt  time.Time
+	sent    chan struct{} // has one slot: entries have been sent
 }
 
-func newPipeline(p raft.AppendPipeline, to raft.ServerID, commits commitSource) *pipeline {
-	w := &pipeline{AppendPipeline: p, to: to, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+func newPipeline(p raft.AppendPipeline, to raft.ServerID, leader commitSource) *pipeline {
+	w := &pipeline{AppendPipeline: p, to: to, leader: leader, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
 	w.sent = make(chan struct{}, 1)
 	w.running.Go(w.pass)
-	w.running.Go(func() { w.announceCommits(commits) })
+	w.running.Go(w.announceCommits)
 	return w
 }
 

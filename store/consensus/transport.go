@@ -109,7 +109,16 @@ func (l *Log) check(request any) error {
 	if err := l.checkHistory(request, env); err != nil {
 		return err
 	}
+	l.noteHeartbeat(request, env)
 	return l.checkRefill(request)
+}
+
+// noteHeartbeat passes on what the present leader has committed, see markFor.
+func (l *Log) noteHeartbeat(request any, e *envelope) {
+	req, ok := request.(*raft.AppendEntriesRequest)
+	if ok && isHeartbeat(req) && e != nil && e.mark.Index > 0 && req.Term == l.raft.Load().CurrentTerm() && l.opt.OnHeartbeat != nil {
+		l.opt.OnHeartbeat(e.mark.Index)
+	}
 }
 
 // noteCaller reports a sender that may know more about this server's address than this server does.
@@ -127,7 +136,12 @@ func (t raftTransport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	if isHeartbeat(req) {
-		return t.appendPart(id, addr, req, resp)
+		late := time.AfterFunc(lateAfter, t.log.heartbeatIsLate)
+		err := t.appendPart(id, addr, req, resp)
+		if err == nil {
+			late.Stop()
+		}
+		return err
 	}
 	return t.log.parts(req, func(part *raft.AppendEntriesRequest) (bool, error) {
 		err := t.appendPart(id, addr, part, resp)

@@ -2,6 +2,7 @@ package lag
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"berth/internal/testkit/testutil"
@@ -9,24 +10,69 @@ import (
 	"berth/store/replica"
 )
 
+func sample(index uint64, at time.Time) commitSample { return commitSample{index, at, at} }
+
 func TestLagMeter(t *testing.T) {
 	now := time.Now()
 	var m Meter
 	lagAt := func(applied uint64, leads bool) time.Duration {
-		m.settle(now, func(index uint64) bool { return index <= applied })
+		m.applied = func(index uint64) bool { return index <= applied }
+		m.settle(now)
 		return m.Lag(leads).Truncate(time.Hour)
 	}
 	testutil.Equal(t, lagAt(0, false), replica.Never)
-	m.add(commitSample{10, now.Add(-3 * time.Hour)})
-	m.add(commitSample{20, now.Add(-2 * time.Hour)})
-	m.add(commitSample{30, now.Add(-time.Hour)})
+	m.add(sample(10, now.Add(-3*time.Hour)))
+	m.add(sample(20, now.Add(-2*time.Hour)))
+	m.add(sample(30, now.Add(-time.Hour)))
 	testutil.Equal(t, lagAt(19, false), 3*time.Hour)
 	testutil.Equal(t, lagAt(20, true), 2*time.Hour) // a leader whose state machine is stuck
 	testutil.Equal(t, lagAt(30, false), time.Hour)  // a follower that gets no more samples
 	testutil.Equal(t, lagAt(30, true), time.Duration(0))
-	m.add(commitSample{99, now}) // discarded by the next leader
-	m.add(commitSample{31, now})
+	m.add(sample(99, now)) // discarded by the next leader
+	m.add(sample(31, now))
 	testutil.Equal(t, lagAt(31, false), time.Duration(0))
+}
+
+func TestHeard_KeepsCurrentButDoesNotMakeSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := Meter{applied: func(index uint64) bool { return index <= 10 }, due: time.NewTimer(followerSampleEvery)}
+		// beats reports whether a question to the leader became due meanwhile.
+		beats := func(index uint64, n int) (due bool) {
+			for range n {
+				time.Sleep(100 * time.Millisecond)
+				select {
+				case <-m.due.C:
+					due = true
+				default:
+				}
+				m.Heard(index)
+			}
+			return due
+		}
+		answered := func() {
+			m.add(sample(10, time.Now()))
+			m.asked.Store(new(time.Now()))
+			m.settle(time.Now())
+			m.due.Reset(followerSampleEvery)
+			testutil.Equal(t, m.Lag(false), time.Duration(0))
+		}
+		testutil.Equal(t, beats(10, 3), true)
+		testutil.Equal(t, m.Lag(false), replica.Never)
+
+		answered()
+		testutil.Equal(t, beats(10, 45), false)
+		testutil.Equal(t, beats(10, 10), true) // for the leader's time
+		testutil.Equal(t, m.Lag(false), time.Duration(0))
+
+		answered()
+		time.Sleep(time.Minute) // the process is frozen, and an old heartbeat waits
+		m.Heard(10)
+		testutil.Equal(t, m.Lag(false), time.Minute)
+
+		answered()
+		testutil.Equal(t, beats(11, 7), true)
+		testutil.Equal(t, m.Lag(false), 700*time.Millisecond)
+	})
 }
 
 func TestBetterServer(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,44 +17,73 @@ import (
 	"berth/store/state"
 )
 
-// raft's last contact does not show that a server is current: heartbeats carry no commit index,
-// and go on while the disk is full or the state machine is stuck. So each server samples the
-// leader's commit index. Its lag is the age of the newest sample that it has applied.
+// raft's last contact does not show that a server is current: heartbeats go on while the disk is full or the state machine is
+// stuck. So each server samples the leader's commit index. Its lag is the age of the newest sample that it has applied.
 const (
-	followerSampleEvery = 250 * time.Millisecond
-	leaderSampleEvery   = time.Second // it only watches its own state machine
+	followerSampleEvery = 250 * time.Millisecond // it asks only if no heartbeat has counted for that long
+	leaderSampleEvery   = time.Second            // it only watches its own state machine
+	clockEvery          = 5 * time.Second        // heartbeats lack the leader's time
 	appliedPoll         = 25 * time.Millisecond
 	maxSamples          = 1024
 )
 
 // commitSample says that at that time nothing after index was committed.
 type commitSample struct {
-	index uint64
-	at    time.Time
+	index    uint64
+	at, came time.Time
 }
 
-// Meter turns samples into a lag. One goroutine calls add and settle; any may call lag.
+// Meter turns samples into a lag. All methods may be called from any goroutine.
 type Meter struct {
-	pending   []commitSample            // not applied yet, oldest first
 	currentAt atomic.Pointer[time.Time] // of the newest sample that is applied
 	overdue   atomic.Bool               // a sample has been pending for longer than replication takes
+	heard     atomic.Pointer[time.Time] // the last heartbeat
+	asked     atomic.Pointer[time.Time] // the last question that the leader has answered
+
+	// Run sets these before its first sample.
+	applied func(index uint64) bool
+	due     *time.Timer // the next question
+
+	mu      sync.Mutex     // guards the rest
+	pending []commitSample // not applied yet, oldest first
+	newest  time.Time      // of all samples
+}
+
+// Heard takes the commit index of a heartbeat, which the leader has sent after the one before arrived. That keeps a current
+// server current, but does not make one so: after a pause of the process or the network, several old ones may arrive.
+func (m *Meter) Heard(index uint64) {
+	now := time.Now()
+	before, asked := m.heard.Swap(&now), m.asked.Load()
+	if before == nil || asked == nil || m.Lag(false) > 0 {
+		return
+	}
+	m.add(commitSample{index, *before, now})
+	if m.settle(now); !m.overdue.Load() && now.Sub(*asked) < clockEvery {
+		m.due.Reset(followerSampleEvery)
+	}
 }
 
 func (m *Meter) add(s commitSample) {
-	m.pending = append(m.pending[:min(len(m.pending), maxSamples-1)], s)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !s.at.Before(m.newest) { // a response and a heartbeat can overtake each other
+		m.pending, m.newest = append(m.pending[:min(len(m.pending), maxSamples-1)], s), s.at
+	}
 }
 
 // settle drops the samples that are applied, and reports whether none is left.
-func (m *Meter) settle(now time.Time, applied func(index uint64) bool) bool {
+func (m *Meter) settle(now time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	// Newest first: an older sample may be of entries that the next leader has discarded.
 	for i, s := range slices.Backward(m.pending) {
-		if applied(s.index) {
+		if m.applied(s.index) {
 			m.currentAt.Store(&s.at)
 			m.pending = m.pending[i+1:]
 			break
 		}
 	}
-	m.overdue.Store(len(m.pending) > 0 && now.Sub(m.pending[0].at) >= followerSampleEvery)
+	m.overdue.Store(len(m.pending) > 0 && now.Sub(m.pending[0].came) >= followerSampleEvery)
 	return len(m.pending) == 0
 }
 
@@ -87,26 +117,33 @@ type Config struct {
 func (m *Meter) Run(ctx context.Context, cfg Config) error {
 	raft, servers := cfg.Raft, NewSurveyor(cfg.RPC)
 	defer servers.Wait()
-	applied := func(index uint64) bool { return raft.Applied(index, cfg.State().Index()) }
+	m.applied = func(index uint64) bool { return raft.Applied(index, cfg.State().Index()) }
+	m.due = time.NewTimer(0)
 	for ctx.Err() == nil {
 		changed, now := cfg.Router.LeaderChanged(), time.Now()
 		next := now.Add(followerSampleEvery)
 		if raft.Leads() {
-			m.add(commitSample{raft.CommitIndex(), now})
+			m.add(commitSample{raft.CommitIndex(), now, now})
 			cfg.Clock.Observe(0)
-			next = now.Add(leaderSampleEvery)
+			next = now.Add(backoff.UntilTick(leaderSampleEvery))
 		} else if addr := raft.Leader(); addr != "" {
 			if status, ok := servers.Survey(ctx, changed, addr)[addr]; ok && status.leads() {
-				m.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now})
+				m.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now, now})
+				m.asked.Store(&now)
 				cfg.Clock.Observe(status.Now)
 			}
 		}
-		for !m.settle(time.Now(), applied) && time.Now().Before(next) {
+		m.due.Reset(time.Until(next))
+		for !m.settle(time.Now()) && time.Now().Before(next) {
 			if backoff.Sleep(ctx, appliedPoll) != nil {
 				return nil
 			}
 		}
-		_ = backoff.SleepOr(ctx, time.Until(next), changed)
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-m.due.C:
+		}
 	}
 	return nil
 }

@@ -1,0 +1,117 @@
+package store_test
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"berth"
+	"berth/internal/signal"
+	"berth/internal/testkit/memnet"
+	"berth/internal/testkit/testcluster"
+	"berth/internal/testkit/testutil"
+)
+
+// falseAlarms watches three idle servers and a client on lossy links. It returns how often the leader lost its term, and the share
+// of the time in which the others took themselves for a second or more behind.
+func falseAlarms(t *testing.T, loss float64, length time.Duration) (elections int, behind float64) {
+	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1})
+	c.WaitVoters(3, time.Minute)
+	time.Sleep(10 * time.Second)
+	for _, from := range c.Nodes {
+		for _, to := range c.Nodes {
+			c.Impair(from, to, memnet.Link{Loss: loss})
+		}
+	}
+	term, looks := raftStat(t, c.Nodes[0], "term"), 0
+	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		for _, n := range c.Nodes[:3] {
+			if looks++; n.View().Lag() >= time.Second {
+				behind++
+			}
+		}
+	}
+	c.Heal()
+	return raftStat(t, c.Nodes[c.WaitLeader(time.Minute)], "term") - term, behind / float64(looks)
+}
+
+// TestFigures_FalseAlarms prints figures of test/bench/DESIGN.md.
+func TestFigures_FalseAlarms(t *testing.T) {
+	if os.Getenv("BERTH_FIGURES") == "" {
+		t.Skip("set BERTH_FIGURES=1")
+	}
+	for _, percent := range []float64{5, 10, 20} {
+		testcluster.SimulateUpTo(t, 3*time.Hour, func(t *testing.T) {
+			elections, behind := falseAlarms(t, percent/100, 2*time.Hour)
+			t.Logf("%v %% loss: %d elections in two hours, behind for %.3f %% of the time", percent, elections, 100*behind)
+		})
+	}
+}
+
+// TestFigures_StaleServers prints how soon a follower knows that it is a second behind, and how soon its client is current again.
+func TestFigures_StaleServers(t *testing.T) {
+	if os.Getenv("BERTH_FIGURES") == "" {
+		t.Skip("set BERTH_FIGURES=1")
+	}
+	for _, fault := range []string{"cut off", "stuck"} {
+		var knows, current []time.Duration
+		for range 200 {
+			testcluster.Simulate(t, func(t *testing.T) {
+				k, c := becomesStale(t, fault == "stuck")
+				knows, current = append(knows, k), append(current, c)
+			})
+		}
+		slices.Sort(knows)
+		slices.Sort(current)
+		t.Logf("%s: the server knows after %v (worst %v), the client is current after %v (worst %v)",
+			fault, knows[len(knows)/2], slices.Max(knows), current[len(current)/2], slices.Max(current))
+	}
+}
+
+// becomesStale cuts a follower off from the other servers, or stops its state machine, while a client follows it.
+func becomesStale(t *testing.T, stuck bool) (knows, current time.Duration) {
+	gates := map[*testcluster.Node]*signal.Mutex{}
+	c := testcluster.New(t, testcluster.Options{Servers: 3, Clients: 1, Handler: func(n *testcluster.Node) http.Handler {
+		gate := new(signal.Mutex)
+		gates[n] = gate
+		n.OnChange(func([]berth.Change) {
+			gate.Lock()
+			defer gate.Unlock()
+		})
+		return nil
+	}})
+	c.WaitVoters(3, time.Minute)
+	lead := c.WaitLeader(time.Minute)
+	stale, other, client := (lead+1)%3, (lead+2)%3, c.Nodes[3]
+	c.Partition(3, lead)
+	c.Partition(3, other)
+	time.Sleep(20 * time.Second)
+	c.Heal()
+	time.Sleep(20*time.Second + time.Duration(time.Now().UnixNano()%1e6)*1000)
+
+	if stuck {
+		gates[c.Nodes[stale]].Lock()
+		defer gates[c.Nodes[stale]].Unlock()
+	} else {
+		c.Partition(stale, lead)
+		c.Partition(stale, other)
+	}
+	began := time.Now()
+	testutil.NoError(t, c.Nodes[lead].RegisterOwn("first"))
+	time.Sleep(20 * time.Millisecond) // the batch in which a server gets stuck is still published
+	testutil.NoError(t, c.Nodes[lead].RegisterOwn("second"))
+	await := func(what string, happened func() bool) time.Duration {
+		testutil.Eventually(t, time.Minute, 10*time.Millisecond, func() error {
+			if !happened() {
+				return fmt.Errorf("%s has not noticed", what)
+			}
+			return nil
+		})
+		return time.Since(began).Round(10 * time.Millisecond)
+	}
+	knows = await("the server", func() bool { return c.Nodes[stale].View().Lag() >= time.Second })
+	return knows, await("the client", func() bool { return len(client.View().Service("second")) > 0 })
+}
