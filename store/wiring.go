@@ -90,6 +90,10 @@ func openPorts(cfg *Config, dir storedir.Dir, id string, onEvent func(string, []
 		Server: cfg.Server, NonVoter: cfg.NonVoter, BootstrapExpect: cfg.BootstrapExpect, SetUpByInit: cfg.SetUpByInit,
 		JoinsWAN: len(cfg.Join.WAN) > 0, AdvertiseAddr: cfg.Net.AdvertiseAddr, AdvertiseAddrWAN: cfg.Net.AdvertiseAddrWAN,
 	}
+	closeUnused := time.Minute
+	if self.Server { // which would need a new handshake for an election, or with a distant datacenter
+		closeUnused = 0
+	}
 	return ports.Open(ports.Config{
 		Config: membership.Config{
 			Logger: cfg.Logger, Self: self, Credentials: keeper, DataDir: dir, LAN: lan, WAN: wan,
@@ -98,6 +102,7 @@ func openPorts(cfg *Config, dir storedir.Dir, id string, onEvent func(string, []
 		BindAddr: cfg.Net.BindAddr, ServerPort: cfg.Net.ServerPort, Loopback: cfg.Net.local(), Isolated: cfg.Isolated,
 		Transport: transport.Config{
 			Logger: cfg.Logger, TLS: cfg.TLS, Handshake: cfg.Limits.Handshake, ConnsPerAddr: cfg.Limits.ConnsPerAddr, Long: lasting,
+			CloseUnused: closeUnused,
 		},
 	})
 }

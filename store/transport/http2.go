@@ -46,12 +46,13 @@ type clientConn struct {
 }
 
 // newClientConn speaks HTTP/2 on conn, whose TLS handshake, if any, is done.
-func newClientConn(ctx context.Context, addr string, conn net.Conn, over *trackedConn) (*clientConn, error) {
+func (t *Transport) newClientConn(ctx context.Context, addr string, conn net.Conn, over *trackedConn) (*clientConn, error) {
 	opener := &http.Transport{
 		DialContext:        func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 		Protocols:          new(http.Protocols),
 		HTTP2:              &http.HTTP2Config{SendPingTimeout: idlePing, PingTimeout: pingTimeout},
 		DisableCompression: true,
+		IdleConnTimeout:    t.cfg.CloseUnused,
 	}
 	opener.Protocols.SetUnencryptedHTTP2(true)
 	cc, err := opener.NewClientConn(ctx, "http", addr)

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// connsPerPeer is how many HTTP/2 connections there are to one peer: more than one, so that small answers need not wait
+// connsPerPeer is how many HTTP/2 connections there can be to one peer: more than one, so that small answers need not wait
 // for large ones.
 const connsPerPeer = 2
 
@@ -46,7 +46,16 @@ type peer struct {
 	cancel context.CancelCauseFunc
 }
 
-func (pr *peer) nextSlot() *slot { return &pr.slots[pr.next.Add(1)%connsPerPeer] }
+// nextSlot prefers the first that is not in use, since each open connection costs pings.
+func (pr *peer) nextSlot() *slot {
+	for i := range pr.slots {
+		s := &pr.slots[i]
+		if cc := s.cc.Load(); len(s.dial) == 0 && (cc == nil || cc.InFlight() == 0) {
+			return s
+		}
+	}
+	return &pr.slots[pr.next.Add(1)%connsPerPeer]
+}
 
 // slot is one connection. dial is held while it is opened, so that requests at the same time share it, or its failure.
 type slot struct {
@@ -172,7 +181,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 		}
 		return nil, err
 	}
-	cc, err := newClientConn(ctx, addr, conn, over)
+	cc, err := p.t.newClientConn(ctx, addr, conn, over)
 	if err != nil {
 		conn.Close()
 		return nil, err

@@ -60,6 +60,7 @@ type Config struct {
 	TakeClear, SendClear bool
 
 	Handshake    time.Duration // limit for a handshake; 0: 10 s
+	CloseUnused  time.Duration // how long an outgoing HTTP/2 connection stays open without a request; 0: for ever
 	ConnsPerAddr int           // incoming connections from one address; 0: no limit
 	// Long is whether a request may last for ever, so that Drain does not wait for it; nil: none may.
 	Long func(*http.Request) bool
