@@ -8,6 +8,7 @@ import (
 	"berth/internal/join/enroll"
 	"berth/internal/join/hostcert"
 	"berth/internal/problems"
+	"berth/store/consensus"
 )
 
 // A client refuses what an operator does at servers only.
@@ -16,6 +17,8 @@ import (
 func (c *client) RaftConfiguration(context.Context) ([]berth.Server, uint64, error) {
 	return nil, 0, berth.ErrNotLeader
 }
+
+func (c *client) raftServers(map[string]consensus.Progress) ([]berth.Server, uint64) { return nil, 0 }
 
 // RaftRemovePeer is refused.
 func (c *client) RaftRemovePeer(context.Context, string, string) error { return berth.ErrNotLeader }

@@ -41,6 +41,7 @@ type operator interface {
 	SnapshotSave(ctx context.Context, w io.Writer) error
 	SnapshotRestore(ctx context.Context, r io.Reader) error
 
+	raftServers(progress map[string]consensus.Progress) ([]berth.Server, uint64)
 	saveSnapshot(w io.Writer, sequence int64) error
 	findingsFor(node string) []problems.Finding
 	forkFindings() []problems.Finding
@@ -152,16 +153,26 @@ func (s operations) ACLReplication() berth.ACLReplication { return s.duties.Repl
 
 // RaftConfiguration lists raft's members and the index of the configuration.
 func (s operations) RaftConfiguration(ctx context.Context) ([]berth.Server, uint64, error) {
+	servers, index := s.raftServers(s.progress(ctx))
+	return servers, index, nil
+}
+
+// RaftServers is RaftConfiguration without LastIndex, and so asks nobody. A client has none.
+func RaftServers(s *Store) []berth.Server {
+	servers, _ := s.raftServers(nil)
+	return servers
+}
+
+func (s operations) raftServers(progress map[string]consensus.Progress) (out []berth.Server, index uint64) {
 	all, index := s.raft.Servers()
-	leader, names, progress := s.leader(), s.serverNames(), s.progress(ctx)
-	var out []berth.Server
+	leader, names := s.leader(), s.serverNames()
 	for _, x := range all {
 		out = append(out, berth.Server{
 			ID: x.ID, Node: cmp.Or(names[x.ID], "(unknown)"), Address: x.Addr, Leader: x.Addr == leader,
 			ProtocolVersion: "3", Voter: x.Voter, LastIndex: progress[x.ID].LastIndex,
 		})
 	}
-	return out, index, nil
+	return out, index
 }
 
 // RaftRemovePeer removes a server from raft by ID or by address, on the leader.

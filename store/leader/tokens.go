@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"berth/internal/backoff"
 	"berth/store/command"
 	"berth/store/state"
 )
@@ -18,8 +19,6 @@ const (
 
 // removeExpired removes tokens whose time is over, until ctx ends. Agents refuse them already.
 func (c *Config) removeExpired(ctx context.Context) {
-	tick := time.NewTicker(expiredEvery)
-	defer tick.Stop()
 	var seen uint64    // index of access control at the last look
 	var next time.Time // of the next look without a change; zero: never
 	var timers expiries
@@ -27,7 +26,7 @@ func (c *Config) removeExpired(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-time.After(backoff.UntilTick(expiredEvery)):
 		}
 		st := c.State()
 		r := st.Read()

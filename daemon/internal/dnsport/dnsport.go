@@ -48,6 +48,7 @@ type Guard struct {
 	file      datadir.File
 	listening func() []sockets.Socket
 	changed   chan struct{}
+	recorded  chan struct{} // gets a value when another program has held the port
 
 	mu        sync.Mutex // guards what follows
 	held      holders
@@ -61,7 +62,7 @@ type Guard struct {
 
 // New reads the record, and starts nothing.
 func New(cfg Config) *Guard {
-	g := &Guard{cfg: cfg, changed: make(chan struct{}, 1)}
+	g := &Guard{cfg: cfg, changed: make(chan struct{}, 1), recorded: make(chan struct{}, 1)}
 	if cfg.Dir != "" {
 		g.file = datadir.PortHolders.In(cfg.Dir)
 	}
@@ -127,6 +128,9 @@ func (g *Guard) record(seen holders) {
 
 // decide derives left and permitted from the record and the operator's grants, and logs what is new.
 func (g *Guard) decide() {
+	if len(g.held) > 0 {
+		signal.Wake(g.recorded)
+	}
 	granted := map[scope]bool{}
 	for ip, s := range g.scopes {
 		granted[s] = granted[s] || len(g.held) > 0 && g.cfg.Granted(ip)
@@ -182,8 +186,9 @@ func (g *Guard) Findings() []problems.Finding {
 // Changed gets a value when Filter would return something else.
 func (g *Guard) Changed() <-chan struct{} { return g.changed }
 
-// Run follows the record and the grants until ctx ends.
+// Run follows the record and the grants, once there is a record, until ctx ends.
 func (g *Guard) Run(ctx context.Context) error {
+	signal.Await(ctx, g.recorded)
 	for backoff.Sleep(ctx, poll) == nil {
 		if g.refresh() {
 			signal.Wake(g.changed)

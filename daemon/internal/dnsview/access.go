@@ -15,6 +15,7 @@ import (
 	"berth/daemon/internal/agenttoken"
 	"berth/dnsproxy"
 	"berth/internal/acl"
+	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store"
 )
@@ -48,8 +49,6 @@ func (a *dnsAccess) run(ctx context.Context) error {
 		return nil
 	}
 	looked := sync.OnceFunc(func() { close(a.known) })
-	tick := time.NewTicker(tokenLook)
-	defer tick.Stop()
 	for {
 		set := a.tokens.Changed.Wait()
 		changed := a.store.RightsChanged()
@@ -60,7 +59,7 @@ func (a *dnsAccess) run(ctx context.Context) error {
 			return nil
 		case <-set:
 		case <-changed:
-		case <-tick.C:
+		case <-time.After(backoff.UntilTick(tokenLook)):
 		}
 	}
 }

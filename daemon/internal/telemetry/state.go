@@ -11,6 +11,7 @@ import (
 	"berth"
 	"berth/internal/backoff"
 	"berth/internal/version"
+	"berth/store"
 
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"
@@ -44,7 +45,7 @@ func (r refreshing) Collect(ch chan<- prometheus.Metric) {
 
 // Run sets the gauges in every interval, for statsd and the JSON format, until ctx ends.
 func (g *stateGauges) Run(ctx context.Context) error {
-	for backoff.Sleep(ctx, memoryInterval/2) == nil {
+	for backoff.Sleep(ctx, backoff.UntilTick(memoryInterval/2)) == nil {
 		g.refresh(ctx)
 	}
 	return nil
@@ -83,15 +84,13 @@ func (g *stateGauges) refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	members := c.store.Members(false)
-	setAutopilot(ctx, c, members)
+	setAutopilot(c, members)
 	g.setUsage(ctx, c, members)
 }
 
-func setAutopilot(ctx context.Context, c *clusterCollector, members []berth.Member) {
-	servers, _, err := c.store.RaftConfiguration(ctx)
-	if err == nil {
-		setGauge("raft.peers", len(servers))
-	}
+func setAutopilot(c *clusterCollector, members []berth.Member) {
+	servers := store.RaftServers(c.store)
+	setGauge("raft.peers", len(servers))
 	health, err := c.store.AutopilotHealth()
 	if err != nil && c.store.Leader() != "" {
 		health = healthByGossip(servers, members)
