@@ -58,7 +58,8 @@ func (p *pipeline) AppendEntries(
 	p.sending.Lock()
 	defer p.sending.Unlock()
 	noNews := len(req.Entries) == 0 && req.LeaderCommitIndex <= p.sequel.LeaderCommitIndex
-	if noNews && time.Since(p.sentAt) < maxQuiet && !p.leader.wary() {
+	routine := time.Since(p.askedAt) >= idleAppend // a handover repeats its request without a pause, and would spin
+	if p.askedAt = time.Now(); noNews && routine && time.Since(p.sentAt) < maxQuiet && !p.leader.wary() {
 		return nil, nil
 	}
 	p.sequel, p.sentAt = *req, time.Now()

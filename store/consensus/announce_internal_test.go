@@ -99,10 +99,13 @@ func TestPipeline_LeavesOutEmptyRequestsOnlyWhileHeartbeatsArePrompt(t *testing.
 			}
 			return n
 		}
+		ask := func(commit uint64) {
+			_, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, PrevLogTerm: 3, LeaderCommitIndex: commit}, nil)
+			testutil.NoError(t, err)
+		}
 		idle := func(length time.Duration, commit uint64) int {
 			for range length / idleAppend {
-				_, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 8, PrevLogTerm: 3, LeaderCommitIndex: commit}, nil)
-				testutil.NoError(t, err)
+				ask(commit)
 				time.Sleep(idleAppend)
 			}
 			return sent()
@@ -111,7 +114,12 @@ func TestPipeline_LeavesOutEmptyRequestsOnlyWhileHeartbeatsArePrompt(t *testing.
 		testutil.Equal(t, idle(time.Second, 7), 1)
 		leader.commit.Store(8)
 		testutil.Equal(t, idle(time.Second, 8), 1)
+		for range 5 { // as during a handover
+			ask(8)
+		}
+		testutil.Equal(t, sent(), 4)
 
+		time.Sleep(2 * idleAppend)
 		leader.late.Store(true)
 		leader.commits.Fire()
 		testutil.Equal(t, sent(), 1) // before the library's next one

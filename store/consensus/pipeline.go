@@ -22,8 +22,9 @@ type pipeline struct {
 	closed  chan struct{}
 	running sync.WaitGroup
 
-	sending signal.Mutex              // held during a send, and guards the next two
+	sending signal.Mutex              // held during a send, and guards the next three
 	sequel  raft.AppendEntriesRequest // without entries, and follows the last request (announce.go)
+	askedAt time.Time                 // by the library
 	sentAt  time.Time
 	sent    chan struct{} // has one slot: entries have been sent
 }

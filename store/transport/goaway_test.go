@@ -173,10 +173,10 @@ func TestRedial_ClosesAConnectionAfterItsLastRequest(t *testing.T) {
 			_, _ = io.WriteString(w, "done")
 		}))
 	})
-	testutil.NoError(t, ask(from, to, ""))
 	held := make(chan error, 1)
 	go func() { held <- ask(from, to, "hold") }()
 	<-arrived
+	testutil.NoError(t, ask(from, to, ""))
 	testutil.Equal(t, dials.Load(), int32(2))
 
 	from.Redial()
@@ -184,6 +184,28 @@ func TestRedial_ClosesAConnectionAfterItsLastRequest(t *testing.T) {
 	close(release)
 	testutil.NoError(t, <-held)
 	awaitClose("busy")
+}
+
+func TestRoundTrip_KeepsOneConnectionWhileItIsInUse(t *testing.T) {
+	const unused = 200 * time.Millisecond
+	to, closed := serve(t, nil), make(chan struct{}, 10)
+	dials := 0
+	from := transport.New(transport.Config{Logger: testutil.Logger(t), CloseUnused: unused,
+		Dial: func(_ context.Context, addr string) (net.Conn, error) {
+			dials++
+			conn, err := net.Dial("tcp", addr)
+			return notedConn{conn, closed}, err
+		}})
+	defer from.Close()
+	for round := range 2 {
+		testutil.NoError(t, ask(from, to, "for="+(2*unused).String()))
+		testutil.Equal(t, dials, round+1)
+		select {
+		case <-closed:
+		case <-time.After(20 * time.Second):
+			t.Fatal("the unused connection stays open")
+		}
+	}
 }
 
 // An agent forwards one value for each prefix of keys that it blocks.

@@ -14,7 +14,7 @@ func TestSend_ConnectionEndsAfterTheReservation(t *testing.T) {
 	testutil.Start(t, func(ctx context.Context) error { return tr.Serve(ctx, http.NotFoundHandler()) })
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+tr.Addr().String(), nil)
 	testutil.NoError(t, err)
-	cc, err := tr.pool.conn(t.Context(), req.URL.Host)
+	cc, err := tr.pool.conn(t.Context(), req.URL.Host, 0)
 	testutil.NoError(t, err)
 	resp, err := cc.send(req)
 	testutil.NoError(t, err)

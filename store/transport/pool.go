@@ -46,10 +46,10 @@ type peer struct {
 	cancel context.CancelCauseFunc
 }
 
-// nextSlot prefers the first that is not in use, since each open connection costs pings.
-func (pr *peer) nextSlot() *slot {
+// nextSlot prefers the first that is not in use, since each open connection costs pings. Each retry begins one further.
+func (pr *peer) nextSlot(retries int) *slot {
 	for i := range pr.slots {
-		s := &pr.slots[i]
+		s := &pr.slots[(i+retries)%connsPerPeer]
 		if cc := s.cc.Load(); len(s.dial) == 0 && (cc == nil || cc.InFlight() == 0) {
 			return s
 		}
@@ -68,7 +68,7 @@ type slot struct {
 // peer has turned away is sent again, at last on a new connection. For errors see NotSent.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	for retries := 0; ; retries++ {
-		cc, err := t.pool.conn(req.Context(), req.URL.Host)
+		cc, err := t.pool.conn(req.Context(), req.URL.Host, retries)
 		if err != nil {
 			return nil, &notSentError{err}
 		}
@@ -140,7 +140,7 @@ func (p *pool) renew(stale []*trackedConn) {
 }
 
 // conn returns a connection with a place reserved for one request.
-func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
+func (p *pool) conn(ctx context.Context, addr string, retries int) (*clientConn, error) {
 	p.mu.Lock()
 	if p.closed {
 		p.mu.Unlock()
@@ -156,7 +156,7 @@ func (p *pool) conn(ctx context.Context, addr string) (*clientConn, error) {
 		p.peers[addr] = pr
 	}
 	p.mu.Unlock()
-	s := pr.nextSlot()
+	s := pr.nextSlot(retries)
 	if cc := s.cc.Load(); cc != nil && cc.reserve() {
 		return cc, nil
 	}

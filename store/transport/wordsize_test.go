@@ -11,7 +11,7 @@ func TestWordSize_EachSlotGetsItsTurn(t *testing.T) {
 	}
 	pr.next.Store(1 << 31)
 	for i := range connsPerPeer {
-		if want := (i + 1) % connsPerPeer; pr.nextSlot() != &pr.slots[want] {
+		if want := (i + 1) % connsPerPeer; pr.nextSlot(0) != &pr.slots[want] {
 			t.Errorf("request %d did not get slot %d", i, want)
 		}
 	}
