@@ -7,6 +7,7 @@ import (
 
 	"berth/internal/testkit/testutil"
 	"berth/store/consensus"
+	"berth/store/internal/leaderclock"
 	"berth/store/replica"
 )
 
@@ -36,6 +37,7 @@ func TestLagMeter(t *testing.T) {
 func TestHeard_KeepsCurrentButDoesNotMakeSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := Meter{applied: func(index uint64) bool { return index <= 10 }, due: time.NewTimer(followerSampleEvery)}
+		m.clock = new(leaderclock.Clock)
 		// beats reports whether a question to the leader became due meanwhile.
 		beats := func(index uint64, n int) (due bool) {
 			for range n {
@@ -51,7 +53,7 @@ func TestHeard_KeepsCurrentButDoesNotMakeSo(t *testing.T) {
 		}
 		answered := func() {
 			m.add(sample(10, time.Now()))
-			m.asked.Store(new(time.Now()))
+			m.asked.Store(m.clock.Local())
 			m.settle(time.Now())
 			m.due.Reset(followerSampleEvery)
 			testutil.Equal(t, m.Lag(false), time.Duration(0))
@@ -63,6 +65,12 @@ func TestHeard_KeepsCurrentButDoesNotMakeSo(t *testing.T) {
 		testutil.Equal(t, beats(10, 45), false)
 		testutil.Equal(t, beats(10, 10), true) // for the leader's time
 		testutil.Equal(t, m.Lag(false), time.Duration(0))
+
+		for _, jump := range []time.Duration{time.Hour, -time.Hour} { // of this host's clock
+			answered()
+			m.asked.Add(-int64(jump))
+			testutil.Equal(t, beats(10, 3), true)
+		}
 
 		answered()
 		time.Sleep(time.Minute) // the process is frozen, and an old heartbeat waits

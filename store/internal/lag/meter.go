@@ -38,10 +38,11 @@ type Meter struct {
 	currentAt atomic.Pointer[time.Time] // of the newest sample that is applied
 	overdue   atomic.Bool               // a sample has been pending for longer than replication takes
 	heard     atomic.Pointer[time.Time] // the last heartbeat
-	asked     atomic.Pointer[time.Time] // the last question that the leader has answered
+	asked     atomic.Int64              // wall time of the leader's last response, so that a jump causes a question
 
 	// Run sets these before its first sample.
 	applied func(index uint64) bool
+	clock   *leaderclock.Clock
 	due     *time.Timer // the next question
 
 	mu      sync.Mutex     // guards the rest
@@ -53,12 +54,12 @@ type Meter struct {
 // server current, but does not make one so: after a pause of the process or the network, several old ones may arrive.
 func (m *Meter) Heard(index uint64) {
 	now := time.Now()
-	before, asked := m.heard.Swap(&now), m.asked.Load()
-	if before == nil || asked == nil || m.Lag(false) > 0 {
+	before := m.heard.Swap(&now)
+	if before == nil || m.Lag(false) > 0 {
 		return
 	}
 	m.add(commitSample{index, *before, now})
-	if m.settle(now); !m.overdue.Load() && now.Sub(*asked) < clockEvery {
+	if m.settle(now); !m.overdue.Load() && time.Duration(m.clock.Local()-m.asked.Load()).Abs() < clockEvery {
 		m.due.Reset(followerSampleEvery)
 	}
 }
@@ -118,7 +119,7 @@ func (m *Meter) Run(ctx context.Context, cfg Config) error {
 	raft, servers := cfg.Raft, NewSurveyor(cfg.RPC)
 	defer servers.Wait()
 	m.applied = func(index uint64) bool { return raft.Applied(index, cfg.State().Index()) }
-	m.due = time.NewTimer(0)
+	m.clock, m.due = cfg.Clock, time.NewTimer(0)
 	for ctx.Err() == nil {
 		changed, now := cfg.Router.LeaderChanged(), time.Now()
 		next := now.Add(followerSampleEvery)
@@ -129,7 +130,7 @@ func (m *Meter) Run(ctx context.Context, cfg Config) error {
 		} else if addr := raft.Leader(); addr != "" {
 			if status, ok := servers.Survey(ctx, changed, addr)[addr]; ok && status.leads() {
 				m.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now, now})
-				m.asked.Store(&now)
+				m.asked.Store(cfg.Clock.Local())
 				cfg.Clock.Observe(status.Now)
 			}
 		}
