@@ -44,9 +44,11 @@ func TestFigures_FalseAlarms(t *testing.T) {
 		t.Skip("set BERTH_FIGURES=1")
 	}
 	for _, percent := range []float64{5, 10, 20} {
-		testcluster.SimulateUpTo(t, 3*time.Hour, func(t *testing.T) {
-			elections, behind := falseAlarms(t, percent/100, 2*time.Hour)
-			t.Logf("%v %% loss: %d elections in two hours, behind for %.3f %% of the time", percent, elections, 100*behind)
+		t.Run(fmt.Sprint(percent), func(t *testing.T) {
+			testcluster.SimulateUpTo(t, 3*time.Hour, func(t *testing.T) {
+				elections, behind := falseAlarms(t, percent/100, 2*time.Hour)
+				t.Logf("%v %% loss: %d elections in two hours, behind for %.3f %% of the time", percent, elections, 100*behind)
+			})
 		})
 	}
 }

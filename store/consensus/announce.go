@@ -19,7 +19,7 @@ const (
 
 // commitSource tells a leader's pipelines what is committed.
 type commitSource interface {
-	// nextCommit is closed when more entries have been committed, or a heartbeat is late.
+	// nextCommit is closed when more entries have been committed, or the leader becomes wary.
 	nextCommit() <-chan struct{}
 	// commitIn returns the commit index, or 0 if the term has ended.
 	commitIn(term uint64) uint64
@@ -28,8 +28,9 @@ type commitSource interface {
 }
 
 func (l *Log) heartbeatIsLate() {
-	l.lateAt.Store(new(time.Now()))
-	l.commits.Fire()
+	if before := l.lateAt.Swap(new(time.Now())); before == nil || time.Since(*before) >= waryFor {
+		l.commits.Fire() // only the first time: each further request is another chance to stall behind a lost packet
+	}
 }
 
 func (l *Log) wary() bool {
