@@ -237,8 +237,9 @@ RACE_LONG := ./cmd/berth ./cmd/berth/internal/hostinit ./store ./test/sim
 RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
 # These are slow and sequential, and run in `make unit`.
 RACE_SKIP := ^TestSchedule$$|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
+# Many packages sleep for most of their time, so one more runs than there are CPUs.
 RACETEST = CGO_ENABLED=1 GORACE='atexit_sleep_ms=0 suppressions="$(CURDIR)/test/race.supp"' \
-	$(GOTEST) -race -timeout 20m -parallel 4
+	$(GOTEST) -race -timeout 20m -p $$(($(CPUS) + 1)) -parallel 4
 # With two processors, the timers of a simulation can crash the race detector (go.dev/issue/78156). It needs only one to find
 # unordered accesses. RACE_DIRECT keeps them all, since its sockets are read directly only with several.
 RACE_SINGLE := -exec 'env GOMAXPROCS=1'
