@@ -52,9 +52,3 @@ func SleepOr(ctx context.Context, d time.Duration, wake <-chan struct{}) error {
 	}
 	return nil
 }
-
-// UntilTick returns the time until the clock shows the next multiple of every. Periodic work that stays on this host waits for
-// that, so that all of it shares one wake-up, which costs more than most of the work.
-func UntilTick(every time.Duration) time.Duration {
-	return time.Until(time.Now().Add(every).Truncate(every))
-}

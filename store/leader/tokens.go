@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"berth/internal/backoff"
 	"berth/store/command"
 	"berth/store/state"
 )
@@ -19,6 +18,8 @@ const (
 
 // removeExpired removes tokens whose time is over, until ctx ends. Agents refuse them already.
 func (c *Config) removeExpired(ctx context.Context) {
+	tick := time.NewTicker(expiredEvery)
+	defer tick.Stop()
 	var seen uint64    // index of access control at the last look
 	var next time.Time // of the next look without a change; zero: never
 	var timers expiries
@@ -26,7 +27,7 @@ func (c *Config) removeExpired(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(backoff.UntilTick(expiredEvery)):
+		case <-tick.C:
 		}
 		st := c.State()
 		r := st.Read()

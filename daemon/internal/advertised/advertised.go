@@ -44,7 +44,7 @@ func watch(ctx context.Context, cfg *options.Config, log *slog.Logger, changes f
 	}
 	candidate, said := now, ""
 	changed := changes(ctx)
-	for backoff.Sleep(ctx, backoff.UntilTick(addressPoll)) == nil {
+	for backoff.Sleep(ctx, addressPoll) == nil {
 		if holds() {
 			if changed != nil {
 				_ = backoff.SleepOr(ctx, time.Minute, changed)

@@ -142,7 +142,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 // await returns at next, or earlier if the content or the configuration changes, or the clock is set back.
 func (s *Scheduler) await(ctx context.Context, next time.Time, seen Content, reloaded <-chan struct{}) {
 	for {
-		pause := min(max(next.Sub(s.source.Now()), pollInterval/10), backoff.UntilTick(pollInterval))
+		pause := min(max(next.Sub(s.source.Now()), pollInterval/10), pollInterval)
 		if backoff.SleepOr(ctx, pause, reloaded) != nil || signal.Closed(reloaded) {
 			return
 		}

@@ -15,7 +15,6 @@ import (
 	"berth/daemon/internal/agenttoken"
 	"berth/dnsproxy"
 	"berth/internal/acl"
-	"berth/internal/backoff"
 	"berth/internal/signal"
 	"berth/store"
 )
@@ -49,6 +48,8 @@ func (a *dnsAccess) run(ctx context.Context) error {
 		return nil
 	}
 	looked := sync.OnceFunc(func() { close(a.known) })
+	tick := time.NewTicker(tokenLook)
+	defer tick.Stop()
 	for {
 		set := a.tokens.Changed.Wait()
 		changed := a.store.RightsChanged()
@@ -59,7 +60,7 @@ func (a *dnsAccess) run(ctx context.Context) error {
 			return nil
 		case <-set:
 		case <-changed:
-		case <-time.After(backoff.UntilTick(tokenLook)):
+		case <-tick.C:
 		}
 	}
 }

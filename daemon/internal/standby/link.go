@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"berth/dnsproxy"
-	"berth/internal/backoff"
 	"berth/internal/signal"
 )
 
@@ -97,6 +96,8 @@ func (l *Link) Connected() <-chan struct{} { return l.connected }
 // Run keeps the standby from reading until ctx ends, and sends it the sockets that the agent binds. It also finds a standby
 // that starts later, or that has taken over while this process was frozen.
 func (l *Link) Run(ctx context.Context) {
+	tick := time.NewTicker(heartbeat)
+	defer tick.Stop()
 	for {
 		l.send(func(c conn) error { return c.send(msgAlive) })
 		if l.conn == nil {
@@ -105,7 +106,7 @@ func (l *Link) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(backoff.UntilTick(heartbeat)):
+		case <-tick.C:
 		case <-l.changed:
 			l.sendSockets()
 		}

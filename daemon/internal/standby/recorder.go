@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"berth/dnsproxy"
-	"berth/internal/backoff"
 	"berth/internal/datadir"
 	"berth/internal/domains"
 	"berth/internal/signal"
@@ -51,6 +50,8 @@ func (r *Recorder) Run(ctx context.Context) error {
 	}
 	r.saved, _ = loadRules(r.File, nil)
 	next := r.Rules()
+	tick := time.NewTicker(recordEvery)
+	defer tick.Stop()
 	for last, routine := false, false; ; {
 		next.Addrs = r.Link.Names()
 		r.addNames(&next)
@@ -64,7 +65,7 @@ func (r *Recorder) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			last = true
-		case <-time.After(backoff.UntilTick(recordEvery)):
+		case <-tick.C:
 			routine = true
 		case <-r.DomainsChanged:
 		case <-r.Link.Connected():

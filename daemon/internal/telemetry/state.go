@@ -45,7 +45,7 @@ func (r refreshing) Collect(ch chan<- prometheus.Metric) {
 
 // Run sets the gauges in every interval, for statsd and the JSON format, until ctx ends.
 func (g *stateGauges) Run(ctx context.Context) error {
-	for backoff.Sleep(ctx, backoff.UntilTick(memoryInterval/2)) == nil {
+	for backoff.Sleep(ctx, memoryInterval/2) == nil {
 		g.refresh(ctx)
 	}
 	return nil

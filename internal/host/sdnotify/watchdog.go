@@ -25,7 +25,7 @@ func claimWatchdog() time.Duration {
 func KeepAlive(ctx context.Context) {
 	limit, _ := ctx.Value(watchdogKey{}).(time.Duration)
 	// With ten messages in that time, a stall must take nine tenths of it.
-	for limit > 0 && backoff.Sleep(ctx, backoff.UntilTick(limit/10)) == nil {
+	for limit > 0 && backoff.Sleep(ctx, limit/10) == nil {
 		_ = FromContext(ctx).send("WATCHDOG=1") // the next one may arrive
 	}
 }

@@ -126,7 +126,7 @@ func (m *Meter) Run(ctx context.Context, cfg Config) error {
 		if raft.Leads() {
 			m.add(commitSample{raft.CommitIndex(), now, now})
 			cfg.Clock.Observe(0)
-			next = now.Add(backoff.UntilTick(leaderSampleEvery))
+			next = now.Add(leaderSampleEvery)
 		} else if addr := raft.Leader(); addr != "" {
 			if status, ok := servers.Survey(ctx, changed, addr)[addr]; ok && status.leads() {
 				m.add(commitSample{cmp.Or(status.CommitIndex, status.LastIndex), now, now})

@@ -73,7 +73,7 @@ func New(cfg Config) *Tracker {
 
 // Run compares the roster with gossip until ctx ends.
 func (r *Tracker) Run(ctx context.Context) error {
-	for backoff.Sleep(ctx, backoff.UntilTick(lookEvery)) == nil {
+	for backoff.Sleep(ctx, lookEvery) == nil {
 		before, now := r.last.Load(), &absences{hosts: map[hostcert.PublicKey]time.Time{}}
 		for _, h := range r.absent() {
 			now.hosts[h.Key] = orNow(before.hosts[h.Key])

@@ -125,7 +125,7 @@ func (v *Verifier) Run(ctx context.Context) {
 			}
 			compared, due = servers, time.Now().Add(max(pause, verifyRest*time.Duration(v.hashTime.Load())))
 		}
-		if backoff.Sleep(ctx, backoff.UntilTick(verifyPoll)) != nil {
+		if backoff.Sleep(ctx, verifyPoll) != nil {
 			return
 		}
 	}
