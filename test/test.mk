@@ -93,7 +93,7 @@ e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manu
 
 # A test of init or recover waits for a minute or two, and its agents use about a sixteenth of a CPU meanwhile. With many
 # more at once than the suite's CPU can serve, their clusters lose their leaders.
-E2E_PARALLEL ?= 16
+E2E_PARALLEL ?= 12
 e2e-short: build ## e2e without e2e-quick and the long tests
 	@$(BERTH_FETCH) engine
 	$(GOTEST) -tags e2e -timeout 20m -parallel $(E2E_PARALLEL) -short -skip '$(QUICK)' ./test/e2e
