@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"berth/internal/datadir"
 	"berth/internal/host/sockets"
@@ -72,6 +74,23 @@ func TestGuard_RecordIsWrittenAgain(t *testing.T) {
 	testutil.Equal(t, g.refresh(), true)
 	permits(t, g, "")
 	permits(t, guard(t, dir, "", ""), "")
+}
+
+func TestRun_FollowsARecordThatIsMadeLaterOrWasThere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		first := guard(t, dir, "0.0.0.0", "")
+		testutil.Start(t, first.Run)
+		time.Sleep(time.Hour)
+		permits(t, first, "")
+		restarted := guard(t, dir, "", "")
+		testutil.Start(t, restarted.Run)
+		permits(t, restarted, "")
+
+		testutil.NoError(t, os.Remove(first.file.Path))
+		time.Sleep(2 * poll)
+		testutil.Equal(t, []int{len(first.Changed()), len(restarted.Changed())}, []int{1, 1})
+	})
 }
 
 const formatOne = "berth-port-53 1\nadvertised another program\nloopback dnsmasq\n"
