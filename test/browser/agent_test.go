@@ -94,10 +94,11 @@ func (a *agent) put(path string, body any) string {
 	return answer
 }
 
-// service registers an instance with one check of the given status and output.
+// service registers an instance with one check of the given status and output. An open page never sees another status.
 func (a *agent) service(name, id, status, output string, tags ...string) {
 	a.t.Helper()
-	a.put("/v1/agent/service/register", map[string]any{"Name": name, "ID": id, "Port": 8080, "Tags": tags, "Check": map[string]any{"CheckID": "check " + id, "Name": "HTTP /health", "TTL": "24h"}})
+	check := map[string]any{"CheckID": "check " + id, "Name": "HTTP /health", "TTL": "24h", "Status": status}
+	a.put("/v1/agent/service/register", map[string]any{"Name": name, "ID": id, "Port": 8080, "Tags": tags, "Check": check})
 	a.check(id, status, output)
 }
 

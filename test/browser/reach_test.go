@@ -62,6 +62,7 @@ func TestReach_GatewayURLComesFirst(t *testing.T) {
 	a.service("example.com/", "odd", "passing", "")
 	p.show("services")
 	p.says("db.service.consul:5432")
+	p.says("example.com/")
 	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll("[data-column=URL] a")].map((e) => e.href)`), []string{url})
 	testutil.Equal(t, value[[]string](p, `[...document.querySelectorAll(".tag, .chip")].map((e) => e.innerText).sort()`),
 		[]string{"by:API", "caddy", "gateway", "tag:caddy", "tag:gateway"})
