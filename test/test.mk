@@ -91,8 +91,7 @@ e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manu
 	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -short -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand \
 		./test/e2e ./test/docs
 
-# A test of init or recover waits for a minute or two, and its agents use about a sixteenth of a CPU meanwhile. With many
-# more at once than the suite's CPU can serve, their clusters lose their leaders.
+# A test of init or recover waits for a minute or two, and its agents use about a tenth of a CPU meanwhile.
 E2E_PARALLEL ?= 12
 e2e-short: build ## e2e without e2e-quick and the long tests
 	@$(BERTH_FETCH) engine

@@ -30,7 +30,8 @@ func initHosts(t *testing.T, n int) (hosts []*machine) {
 	return hosts
 }
 
-// installPackage leaves the machine as the package does: with a lone server that runs.
+// installPackage leaves the machine as the package does: with a lone server that runs. Dozens of such agents share the
+// CPUs, and one may stall for longer than a leader's default lease. test/fault and test/hosts keep that default.
 func (m *machine) installPackage(name string) {
 	bin := m.t.TempDir()
 	testutil.NoError(m.t, os.WriteFile(filepath.Join(bin, "systemctl"), []byte(testagent.Systemctl), 0o755))
@@ -39,7 +40,7 @@ func (m *machine) installPackage(name string) {
 	testutil.NoError(m.t, err)
 	m.sh(`mkdir -p /run/systemd/system /etc/berth /var/lib/berth; chown 7:7 /var/lib/berth
 		cp ` + conf + ` /etc/berth
-		echo '{node_name: ` + name + `, autopilot: {server_stabilization_time: 1ms}}' >/etc/berth/node.yaml
+		echo '{node_name: ` + name + `, autopilot: {server_stabilization_time: 1ms}, performance: {raft_multiplier: 3}}' >/etc/berth/node.yaml
 		systemctl restart berth.service`)
 	m.t.Cleanup(func() {
 		if log, _ := m.try("tail -n 20 /run/berth.log; systemctl stop berth.service"); m.t.Failed() {

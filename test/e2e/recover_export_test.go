@@ -18,6 +18,7 @@ func forked(t *testing.T, before string) (a, b *machine) {
 	a.sh(before + "\nberth kv put ready yes")
 	b.await("berth kv get -stale ready", "yes")
 	defer b.cut()()
+	a.awaitNoLeader()
 	a.sh("berth recover -yes")
 	b.sh("berth recover -yes")
 	return a, b

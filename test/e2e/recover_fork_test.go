@@ -14,6 +14,12 @@ func (m *machine) cut() (mend func()) {
 	return func() { m.sh("ip route del blackhole 10.9.0.0/25") }
 }
 
+// awaitNoLeader waits until a server has noticed the loss of its quorum. Until then it refuses to recover.
+func (m *machine) awaitNoLeader() {
+	m.t.Helper()
+	m.await("berth health || true", "No cluster leader")
+}
+
 // reportsFork waits until the fork is doctor's first problem, and no remedy would discard the other side.
 func (m *machine) reportsFork(details string) {
 	m.t.Helper()
@@ -49,6 +55,7 @@ func TestRecover_AMistakeIsUndone(t *testing.T) {
 		a.sh("berth kv put shared before")
 		b.await("berth kv get -stale shared", "before")
 		mend := b.cut()
+		b.awaitNoLeader()
 		b.sh("berth recover -yes; berth kv put b/1 one; berth kv put b/2 two")
 		a.await("berth kv put shared after", "Success")
 		mend()
@@ -71,6 +78,7 @@ func TestRecover_BothOfTwoServers(t *testing.T) {
 	hosts, _ := initServers(t, 2, func(*machine) {})
 	a, b := hosts[0], hosts[1]
 	mend := b.cut()
+	a.awaitNoLeader()
 	out := a.sh("berth recover -yes")
 	b.sh("berth recover -yes; berth kv put only b")
 	mend()
@@ -137,7 +145,7 @@ func TestRecover_AnotherClustersBackupNeedsAFlag(t *testing.T) {
 	last.refuses(atTerminal("stty cols 200; berth snapshot restore "+backup, "n"), "(?s)another cluster.*Nothing was changed")
 	staging.lose()
 	lost.lose()
-	last.await("berth health || true", "No cluster leader")
+	last.awaitNoLeader()
 	last.refuses("berth recover -yes "+backup, "backup of another cluster.*-replace")
 	last.refuses("systemctl stop berth.service; berth recover -yes "+backup, "backup of another cluster.*-replace")
 	last.importsFrom(last.says("berth recover -yes -replace "+backup, "(?s)of another cluster.*lacks: 1 key"))

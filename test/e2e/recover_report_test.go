@@ -33,6 +33,7 @@ func TestRecover_TheReportOfASecondServerRepeatsNothingTwice(t *testing.T) {
 	hosts, _ := initServers(t, 3, func(*machine) {})
 	a, b, c := hosts[0], hosts[1], hosts[2]
 	mend := c.cut()
+	c.awaitNoLeader()
 	c.sh("berth recover -yes")
 	a.await("berth kv put tree/1 1", "Success")
 	a.sh("berth kv put ready yes")
@@ -99,6 +100,7 @@ func TestRecover_TheReportCannotNameDeletionsForAnOlderRelease(t *testing.T) {
 	a.sh(forkTools + "berth acl token create -accessor ${U}1 -policy-name global-management; berth kv put ready yes")
 	b.await("berth kv get -stale ready", "yes")
 	mend := b.cut()
+	a.awaitNoLeader()
 	a.sh("berth recover -yes; berth acl policy create -name both")
 	b.sh(forkTools + "berth recover -yes; berth acl token delete -accessor-id ${U}1; berth acl policy create -name both; berth kv put new 1")
 	mend()

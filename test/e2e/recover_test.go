@@ -64,6 +64,7 @@ func TestRecover_AServerWithoutAQuorum(t *testing.T) {
 		b.refuses("berth recover -yes", "dc1 has a leader")
 
 		returns := []func(){b.lose(), c.lose()}
+		a.awaitNoLeader()
 		client.refuses("berth recover -yes", "a still has the data of dc1")
 		a.refuses("berth recover", "(?s)do not respond: b, c.*Lost: .*add -yes")
 		out := a.says("berth recover -yes", "These hosts are back: a, d")
