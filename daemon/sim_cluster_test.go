@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -40,11 +41,15 @@ func simulate(t *testing.T, test func(c *cluster)) {
 	testcluster.Simulate(t, func(t *testing.T) { test(&cluster{t: t, sim: testcluster.Of(t)}) })
 }
 
-// simulateEach runs a test for each case.
+// simulateEach runs a test for each case. The cases mostly repeat each other's code, so the first is enough for -short.
 func simulateEach[Case any](t *testing.T, cases map[string]Case, test func(*cluster, Case)) {
 	t.Parallel()
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) { simulate(t, func(c *cluster) { test(c, tc) }) })
+	names := slices.Sorted(maps.Keys(cases))
+	if testing.Short() {
+		names = names[:1]
+	}
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) { simulate(t, func(c *cluster) { test(c, cases[name]) }) })
 	}
 }
 
