@@ -4,6 +4,7 @@ package releases
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,7 +27,7 @@ func labelNames() (names []string) {
 
 // dnsNames are queried in every configuration. The upstreams deny those with "none", and fail for those with "fails".
 func dnsNames() []string {
-	// SRV responses have the cached addresses of their targets, so both targets of the drawn CNAME come first.
+	// SRV responses have the cached addresses of their targets, so both targets of the drawn CNAME come before it.
 	names := strings.Fields("drawn-1.example.net drawn-2.example.net" + catalogNames + singleLabels + searchedNames +
 		specialNames + configuredNames + hostNames)
 	for _, address := range strings.Fields(reversedAddresses) {
@@ -45,8 +46,13 @@ func dnsNames() []string {
 			names = append(names, "_http._tcp."+name)
 		}
 	}
-	return names
+	// Agents remember a removed name for only five minutes, and a busy machine needs longer for all names.
+	removed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !ofRemovedNode.MatchString(name) })
+	return append(removed, slices.DeleteFunc(names, ofRemovedNode.MatchString)...)
 }
+
+// ofRemovedNode matches the names that the node "leaving" has had.
+var ofRemovedNode = regexp.MustCompile(`gone|was-away|moved|^b\.wild`)
 
 const catalogNames = `
 consul ns.consul service.consul node.consul dc1.consul dc.consul short.consul _tcp.consul shop.project.consul
