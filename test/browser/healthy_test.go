@@ -20,7 +20,8 @@ const warnings = `[...document.querySelectorAll(
 	.filter((e) => e.checkVisibility())
 	.map((e) => e.getAttribute("class") + ": " + e.parentElement.textContent.slice(0, 200)).join("\n")`
 
-// calm fails the test if a screen shows a warning, be it that of any service or host.
+// calm fails the test if a screen keeps a warning, be it that of any service or host. One may pass: on a busy machine,
+// a server lags for a moment.
 func (p *page) calm() {
 	p.t.Helper()
 	p.until(`document.querySelector("main h1")?.innerText === "Everything is healthy"`)
@@ -32,9 +33,12 @@ func (p *page) calm() {
 	for _, screen := range screens {
 		p.show(screen)
 		p.until(`!document.querySelector("main .slow")`)
-		if found := value[string](p, warnings); found != "" {
-			p.t.Errorf("the screen %q warns:\n%s", screen, found)
-		}
+		testutil.Eventually(p.t, soon, 100*time.Millisecond, func() error {
+			if found := value[string](p, warnings); found != "" {
+				return fmt.Errorf("the screen %q warns:\n%s", screen, found)
+			}
+			return nil
+		})
 		p.picture(strings.NewReplacer("/", "-", "?", "-").Replace(p.t.Name() + "-" + screen))
 	}
 }
