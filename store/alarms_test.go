@@ -13,7 +13,29 @@ import (
 	"berth/internal/testkit/memnet"
 	"berth/internal/testkit/testcluster"
 	"berth/internal/testkit/testutil"
+	"berth/store"
 )
+
+func TestAutopilot_IdleServersStayHealthyWithAnyMultiplier(t *testing.T) {
+	for _, multiplier := range []int{1, 2, 5} {
+		t.Run(fmt.Sprint(multiplier), func(t *testing.T) {
+			testcluster.Simulate(t, func(t *testing.T) {
+				c := testcluster.New(t, testcluster.Options{Servers: 3, Configure: func(_ int, c *store.Config) {
+					c.Raft.Multiplier = multiplier
+				}})
+				c.WaitVoters(3, time.Minute)
+				time.Sleep(30 * time.Second)
+				leader := c.Nodes[c.WaitLeader(time.Minute)]
+				for range 60 {
+					health, err := leader.AutopilotHealth()
+					testutil.NoError(t, err)
+					testutil.Equal(t, health.FailureTolerance, 1)
+					time.Sleep(time.Second)
+				}
+			})
+		})
+	}
+}
 
 // falseAlarms watches three idle servers and a client on lossy links. It returns how often the leader lost its term, and the share
 // of the time in which the others took themselves for a second or more behind.

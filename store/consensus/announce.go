@@ -23,7 +23,8 @@ type commitSource interface {
 	nextCommit() <-chan struct{}
 	// commitIn returns the commit index, or 0 if the term has ended.
 	commitIn(term uint64) uint64
-	// wary reports whether a heartbeat has been late within waryFor.
+	// wary reports whether a heartbeat has been late within waryFor, or if they are too rare: with a multiplier, autopilot
+	// would take the pause between two for a lost contact.
 	wary() bool
 }
 
@@ -35,7 +36,7 @@ func (l *Log) heartbeatIsLate() {
 
 func (l *Log) wary() bool {
 	at := l.lateAt.Load()
-	return at != nil && time.Since(*at) < waryFor
+	return l.opt.Settings.Multiplier > 1 || at != nil && time.Since(*at) < waryFor
 }
 
 func (l *Log) nextCommit() <-chan struct{} { return l.commits.Wait() }
