@@ -24,7 +24,7 @@ func TestAutopilot_IdleServersStayHealthyWithAnyMultiplier(t *testing.T) {
 					c.Raft.Multiplier = multiplier
 				}})
 				c.WaitVoters(3, time.Minute)
-				time.Sleep(30 * time.Second)
+				time.Sleep(30 * time.Second) // until the joins' writes have ended
 				leader := c.Nodes[c.WaitLeader(time.Minute)]
 				for range 60 {
 					health, err := leader.AutopilotHealth()

@@ -23,8 +23,7 @@ type commitSource interface {
 	nextCommit() <-chan struct{}
 	// commitIn returns the commit index, or 0 if the term has ended.
 	commitIn(term uint64) uint64
-	// wary reports whether a heartbeat has been late within waryFor, or if they are too rare: with a multiplier, autopilot
-	// would take the pause between two for a lost contact.
+	// wary reports whether a heartbeat has been late within waryFor, or heartbeats are too rare.
 	wary() bool
 }
 
@@ -36,7 +35,9 @@ func (l *Log) heartbeatIsLate() {
 
 func (l *Log) wary() bool {
 	at := l.lateAt.Load()
-	return l.opt.Settings.Multiplier > 1 || at != nil && time.Since(*at) < waryFor
+	late := at != nil && time.Since(*at) < waryFor
+	rare := l.opt.Settings.Multiplier > 1 // autopilot would take the pause between two for a lost contact
+	return late || rare
 }
 
 func (l *Log) nextCommit() <-chan struct{} { return l.commits.Wait() }
