@@ -37,6 +37,39 @@ func TestAutopilot_IdleServersStayHealthyWithAnyMultiplier(t *testing.T) {
 	}
 }
 
+// A follower's last contact is the newer of a heartbeat and an empty append, so a strict threshold needs both.
+func TestAutopilot_EmptyAppendsFollowTheContactThreshold(t *testing.T) {
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.New(t, testcluster.Options{Servers: 3})
+		c.WaitVoters(3, time.Minute)
+		lead := c.WaitLeader(time.Minute)
+		leader, follower := c.Nodes[lead], c.Nodes[(lead+1)%3]
+		const looks = 3000
+		silentFor100ms := func(threshold time.Duration) (count int) {
+			config := berth.DefaultAutopilot()
+			config.LastContactThreshold = berth.Duration(threshold)
+			_, err := leader.SetAutopilotConfig(t.Context(), config, false)
+			testutil.NoError(t, err)
+			time.Sleep(30 * time.Second) // until the writes have ended
+			for range looks {
+				time.Sleep(37 * time.Millisecond)
+				silence, err := time.ParseDuration(follower.Stats()["raft"]["last_contact"])
+				testutil.NoError(t, err)
+				if silence > 100*time.Millisecond {
+					count++
+				}
+			}
+			return count
+		}
+		// By raft's intervals, the shares are 3.6 % with the appends and 11 % without.
+		const between = looks * 7 / 100
+		strict, usual := silentFor100ms(100*time.Millisecond), silentFor100ms(200*time.Millisecond)
+		if strict > between || usual < between {
+			t.Errorf("silent in %d of %d looks with a strict threshold, and in %d with the default", strict, looks, usual)
+		}
+	})
+}
+
 // falseAlarms watches three idle servers and a client on lossy links. It returns how often the leader lost its term, and the share
 // of the time in which the others took themselves for a second or more behind.
 func falseAlarms(t *testing.T, loss float64, length time.Duration) (elections int, behind float64) {

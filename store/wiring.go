@@ -158,6 +158,7 @@ func openServer(r *router, onChange func([]berth.Change)) (*server, error) {
 		Logger: s.log, Network: raftNetwork{s.rpc.Transport, s.credentials.Revoked}, AddressOf: s.directory.AddressOf,
 		Machine: s.fsm, NewMachine: func() consensus.Machine { return fsm.New(s.log, nil) }, Fatal: s.fatal, OnHeartbeat: s.meter.Heard,
 		IsOlder: s.directory.IsOlder, MayRemove: func(id string) error { return s.quorumRule().Check(context.Background(), id) },
+		ContactLimit: func() time.Duration { return leader.AutopilotConfig(s.state()).LastContactThreshold.D() },
 	})
 	if err != nil {
 		return nil, err

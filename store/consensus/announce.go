@@ -23,12 +23,13 @@ type commitSource interface {
 	nextCommit() <-chan struct{}
 	// commitIn returns the commit index, or 0 if the term has ended.
 	commitIn(term uint64) uint64
-	// wary reports whether a heartbeat has been late within waryFor, or heartbeats are too rare.
+	// wary reports whether a heartbeat has been late within waryFor, or heartbeats alone are too rare for Options.ContactLimit.
 	wary() bool
 }
 
 func (l *Log) heartbeatIsLate() {
-	if before := l.lateAt.Swap(new(time.Now())); before == nil || time.Since(*before) >= waryFor {
+	already := l.wary()
+	if l.lateAt.Store(new(time.Now())); !already {
 		l.commits.Fire() // only the first time: each further request is another chance to stall behind a lost packet
 	}
 }
@@ -36,7 +37,8 @@ func (l *Log) heartbeatIsLate() {
 func (l *Log) wary() bool {
 	at := l.lateAt.Load()
 	late := at != nil && time.Since(*at) < waryFor
-	rare := l.opt.Settings.Multiplier > 1 // autopilot would take the pause between two for a lost contact
+	pause := time.Duration(l.opt.Multiplier) * baseHeartbeat / 5 // the library's longest between two heartbeats
+	rare := l.opt.ContactLimit == nil || pause+lateAfter > l.opt.ContactLimit()
 	return late || rare
 }
 

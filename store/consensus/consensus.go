@@ -60,6 +60,9 @@ type Options struct {
 	// MayRemove is asked at the leader before each removal of a server, and can refuse it; nil: it refuses none.
 	MayRemove func(id string) error
 
+	// ContactLimit is how long a healthy follower may hear nothing from its leader; nil: as briefly as possible.
+	ContactLimit func() time.Duration
+
 	Machine    Machine        // applies the entries
 	NewMachine func() Machine // makes one for a moment, to recover by peers.json
 
