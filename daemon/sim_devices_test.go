@@ -105,3 +105,30 @@ func TestDevice_YieldsToAClaimThatWasMadeAtTheSameTime(t *testing.T) {
 		c.within(2*time.Minute, s.hasNASAt("192.0.2.8"))
 	})
 }
+
+// The cut keeps the former service in the client's replica, as the way through the leader does for a moment.
+func TestDevice_TakesANameThatItsAgentHasJustFreed(t *testing.T) {
+	const other = `{"Name":"other","Address":"192.0.2.8","Hosts":["nas.example.com"]}`
+	for how, request := range map[string][2]string{
+		"deregistered":  {"/v1/agent/service/deregister/nas", ""},
+		"without hosts": {"/v1/agent/service/register", `{"Name":"nas","Address":"192.0.2.7"}`},
+		"another name":  {"/v1/agent/service/register", `{"Name":"nas","Address":"192.0.2.7","Hosts":["disk.example.com"]}`},
+	} {
+		t.Run(how, func(t *testing.T) {
+			simulate(t, func(c *cluster) {
+				c.start(1, 1)
+				s, h := c.servers[0], c.clients[0]
+				s.mustPut("/v1/domain/example.com", "{}")
+				time.Sleep(time.Second)
+				h.mustPut("/v1/agent/service/register", nasBody)
+				c.within(usual, h.hasNASAt(nasAddress))
+				c.now(h.refusesService(other, "the service nas on c1"))
+				c.cut(h, s)
+				h.mustPut(request[0], request[1])
+				h.mustPut("/v1/agent/service/register", other)
+				c.heal()
+				c.within(usual, s.hasNASAt("192.0.2.8"), h.hasNASAt("192.0.2.8"))
+			})
+		})
+	}
+}

@@ -78,6 +78,7 @@ func (c *cluster) replace(node string, defs []berth.ServiceDefinition) {
 type noDefinitions struct{}
 
 func (noDefinitions) ServicesToReview([]string, bool) []berth.ServiceDefinition { return nil }
+func (noDefinitions) ServicesWithID(string) []*berth.ServiceInstance            { return nil }
 func (noDefinitions) Grant(string, map[string]string)                           {}
 
 func (c *cluster) start(node, dir string) (stop func()) {

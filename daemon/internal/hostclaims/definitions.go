@@ -14,6 +14,7 @@ import (
 // Definitions are the services of files and of the API that ask for host names. The agent has them.
 type Definitions interface {
 	ServicesToReview(names []string, all bool) []berth.ServiceDefinition
+	ServicesWithID(id string) []*berth.ServiceInstance
 	Grant(id string, meta map[string]string)
 }
 
@@ -30,12 +31,23 @@ func (a *Arbiter) Admit(def *berth.ServiceDefinition) error {
 		for _, s := range a.cfg.Catalog().Claimants(host + ".") {
 			own := newClaim(host+".", def.Name)
 			replaced := strings.EqualFold(s.Node, a.cfg.Node) && servicename.Fold(s.ID) == servicename.Fold(def.ID)
-			if !replaced && !slices.Contains(claims(s.Name, s.Meta), own) && !borrows(s, own) {
+			shares := slices.Contains(claims(s.Name, s.Meta), own)
+			if !replaced && !shares && !borrows(s, own) && !a.hasFreed(s, own.Name) {
 				return berth.Invalid(host + ": " + takenBy(s.Name, s.Node))
 			}
 		}
 	}
 	return nil
+}
+
+// hasFreed reports whether a claimant is a definition of this agent that has given the name up. The catalog lags behind that.
+func (a *Arbiter) hasFreed(s *berth.ServiceInstance, name string) bool {
+	if !strings.EqualFold(s.Node, a.cfg.Node) || s.Meta[berth.MetaSource] == berth.SourceDocker {
+		return false
+	}
+	return !slices.ContainsFunc(a.cfg.Definitions.ServicesWithID(s.ID), func(now *berth.ServiceInstance) bool {
+		return slices.ContainsFunc(claims(now.Name, now.Meta), func(c claim) bool { return c.Name == name })
+	})
 }
 
 func takenBy(service, node string) string {

@@ -10,7 +10,10 @@ import (
 )
 
 // oneDevice is an agent with one service that has Hosts.
-type oneDevice struct{ def berth.ServiceDefinition }
+type oneDevice struct {
+	noDefinitions
+	def berth.ServiceDefinition
+}
 
 func (d *oneDevice) ServicesToReview([]string, bool) []berth.ServiceDefinition {
 	return []berth.ServiceDefinition{d.def}
@@ -29,7 +32,7 @@ func TestGiveWay_ASavedGrant(t *testing.T) {
 		"the service has other hosts now":     {hosts: []string{"disk.example.com"}},
 	} {
 		t.Run(title, func(t *testing.T) {
-			device := &oneDevice{berth.ServiceDefinition{
+			device := &oneDevice{def: berth.ServiceDefinition{
 				ID: "nas", Name: "nas", Hosts: x.hosts, Meta: map[string]string{berth.MetaNames: "nas.example.com."},
 			}}
 			a, err := New(Config{
