@@ -5,6 +5,8 @@ package e2e
 import (
 	"strings"
 	"testing"
+
+	"berth/internal/testkit/testutil"
 )
 
 // forked returns two servers that have each recovered their cluster, after a script has run in it.
@@ -25,6 +27,7 @@ func forked(t *testing.T, before string) (a, b *machine) {
 }
 
 func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
+	testutil.Long(t)
 	a, b := forked(t, forkTools+"berth acl token create -accessor ${U}1 -secret ${U}a -policy-name global-management")
 	b.sh(forkTools + "berth acl token delete -accessor-id ${U}1")
 	b.sh(`head -c 300000 /dev/urandom | berth kv put only -
@@ -48,6 +51,7 @@ func TestRecover_AnExportWithoutSpaceStaysPending(t *testing.T) {
 }
 
 func TestRecover_AnExportOfCorruptFilesFailsNoJoin(t *testing.T) {
+	testutil.Long(t)
 	a, b := forked(t, "")
 	line := a.serverLine()
 	b.refuses("mkdir /run/small; mount -t tmpfs -o size=4k tmpfs /run/small; export TMPDIR=/run/small; "+line, "no space left")

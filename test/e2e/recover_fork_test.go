@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"berth/internal/testkit/testutil"
 )
 
 // cut keeps a host from all others, and leaves it its address.
@@ -89,6 +91,7 @@ func TestRecover_BothOfTwoServers(t *testing.T) {
 }
 
 func TestRecover_OnlyClientsAndTheServerReturns(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	hosts := packagedHosts(t, 4)
 	a, server, c, d := hosts[0], hosts[1], hosts[2], hosts[3]

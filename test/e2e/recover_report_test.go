@@ -29,6 +29,7 @@ func TestRecover_TheReportSparesLaterChanges(t *testing.T) {
 }
 
 func TestRecover_TheReportOfASecondServerRepeatsNothingTwice(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	hosts, _ := initServers(t, 3, func(*machine) {})
 	a, b, c := hosts[0], hosts[1], hosts[2]
@@ -65,6 +66,7 @@ func TestRecover_TheJoinRevokesAJoinToken(t *testing.T) {
 }
 
 func TestRecover_TheJoinRevokesOnlyTheCommonToken(t *testing.T) {
+	testutil.Long(t)
 	const tools = forkTools + `token() { berth acl token create -accessor $U$1 -secret $U$2 -policy-name global-management; }
 		revoke() { berth acl token delete -accessor-id $U$1; }
 		`
@@ -79,6 +81,7 @@ func TestRecover_TheJoinRevokesOnlyTheCommonToken(t *testing.T) {
 }
 
 func TestRecover_TheReportGoesOnAfterAFailure(t *testing.T) {
+	testutil.Long(t)
 	a, b := forked(t, "")
 	const create = forkTools + `api POST query '{"Name": "new", "Service": {"Service": "web"}}'`
 	b.sh(create + `; berth acl policy create -name new; berth kv put .. dots; berth kv put z "it's \$(plain)"`)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"berth/internal/testkit/testrelease"
+	"berth/internal/testkit/testutil"
 )
 
 // lose ends a host without a goodbye, and takes it off the network until back is called.
@@ -294,6 +295,7 @@ func TestRecover_RefusesAFurtherDatacentersBackupOf030(t *testing.T) {
 }
 
 func TestRecover_IsRunAgainAfterAKill(t *testing.T) {
+	testutil.Long(t)
 	t.Parallel()
 	hosts := packagedHosts(t, 2)
 	client, server := hosts[0], hosts[1]

@@ -68,7 +68,7 @@ func TestDamage_OneServerOfThree_NothingIsLost(t *testing.T) {
 	for _, servers := range []int{3, 2} {
 		c := newCluster(t, options{servers: servers})
 		c.waitVoters(servers, patience(20*time.Second))
-		for round := range 3 {
+		for round := range rounds(3) {
 			key := fmt.Sprintf("round/%d/%%d", round)
 			for n := range 40 {
 				c.write(c.servers[n%servers], fmt.Sprintf(key, n))
@@ -197,7 +197,7 @@ func TestDamage_LoneServer_HasAllOrSaysWhatIsDamaged(t *testing.T) {
 	whole := filepath.Join(h.dir, "whole")
 	testutil.NoError(t, os.CopyFS(whole, os.DirFS(h.dataDir())))
 	refused := 0
-	for range 15 {
+	for range rounds(15) {
 		testutil.NoError(t, h.WipeData())
 		testutil.NoError(t, os.CopyFS(h.dataDir(), os.DirFS(whole)))
 		where := h.flipBits(t, rnd, 1, "raft/*/*.wal")
@@ -223,7 +223,7 @@ func TestDamage_LoneServer_HasAllOrSaysWhatIsDamaged(t *testing.T) {
 		}
 		h.Kill()
 	}
-	t.Logf("of 15 starts %d were refused by name, the others lost nothing", refused)
+	t.Logf("%d starts were refused by name, the others lost nothing", refused)
 }
 
 // A leader that is killed while it restores a backup does not go on with a state that the others do not have.

@@ -57,7 +57,7 @@ func TestFlippedBit_InAnyFileOfAnAgent(t *testing.T) {
 	files := client.smallFiles()
 	t.Logf("%d files: %v", len(files), files)
 	for _, file := range files {
-		for range 8 {
+		for range rounds(8) {
 			good, err := os.ReadFile(file)
 			if err != nil || len(good) == 0 {
 				break // it comes and goes

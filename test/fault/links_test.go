@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"berth/internal/testkit/testutil"
@@ -142,6 +143,14 @@ func patience(d time.Duration) time.Duration {
 	load := 0.0
 	_, _ = fmt.Sscan(string(b), &load)
 	return time.Duration(float64(d) * min(10, max(3, 2*load/float64(runtime.NumCPU()))))
+}
+
+// rounds is how often a test repeats one trial with other random input or timing: n times, or a quarter of that under -short.
+func rounds(n int) int {
+	if testing.Short() {
+		return (n + 3) / 4
+	}
+	return n
 }
 
 func containsAll(s string, words ...string) bool {

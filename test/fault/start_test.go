@@ -94,7 +94,7 @@ func TestPromise_NoQuestionIsLostAtAStart(t *testing.T) {
 	h := c.servers[0]
 	c.upstream(h)
 	const limit = 10 * time.Second // as long as that only when the question was lost
-	for range 40 {
+	for range rounds(40) {
 		h.Start()
 		for began := time.Now(); ; time.Sleep(time.Millisecond) {
 			asked := time.Now()
