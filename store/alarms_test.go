@@ -37,6 +37,26 @@ func TestAutopilot_IdleServersStayHealthyWithAnyMultiplier(t *testing.T) {
 	}
 }
 
+// Reads with max_stale, and clients that choose a server, go by the last contact too.
+func TestLag_OfAnIdleFollowerStaysLowWithRareHeartbeats(t *testing.T) {
+	testcluster.Simulate(t, func(t *testing.T) {
+		lenient := berth.DefaultAutopilot()
+		lenient.LastContactThreshold = berth.Duration(5 * time.Second)
+		c := testcluster.New(t, testcluster.Options{Servers: 3, Configure: func(_ int, c *store.Config) {
+			c.Raft.Multiplier, c.Autopilot = 10, &lenient
+		}})
+		c.WaitVoters(3, 2*time.Minute)
+		time.Sleep(30 * time.Second) // until the joins' writes have ended
+		follower := c.Nodes[(c.WaitLeader(time.Minute)+1)%3]
+		for range 300 {
+			if lag := follower.View().Lag(); lag > 500*time.Millisecond {
+				t.Fatalf("the follower counts itself %v behind", lag)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}
+
 // A follower's last contact is the newer of a heartbeat and an empty append, so a strict threshold needs both.
 func TestAutopilot_EmptyAppendsFollowTheContactThreshold(t *testing.T) {
 	testcluster.Simulate(t, func(t *testing.T) {

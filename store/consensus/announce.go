@@ -23,7 +23,8 @@ type commitSource interface {
 	nextCommit() <-chan struct{}
 	// commitIn returns the commit index, or 0 if the term has ended.
 	commitIn(term uint64) uint64
-	// wary reports whether a heartbeat has been late within waryFor, or heartbeats alone are too rare for Options.ContactLimit.
+	// wary reports whether a heartbeat has been late within waryFor, or heartbeats alone would leave a longer pause than
+	// the library's requests do, or than Options.ContactLimit allows.
 	wary() bool
 }
 
@@ -38,7 +39,7 @@ func (l *Log) wary() bool {
 	at := l.lateAt.Load()
 	late := at != nil && time.Since(*at) < waryFor
 	pause := time.Duration(l.opt.Multiplier) * baseHeartbeat / 5 // the library's longest between two heartbeats
-	rare := l.opt.ContactLimit == nil || pause+lateAfter > l.opt.ContactLimit()
+	rare := l.opt.ContactLimit == nil || pause+lateAfter > min(2*idleAppend, l.opt.ContactLimit())
 	return late || rare
 }
 
