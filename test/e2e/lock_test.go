@@ -5,6 +5,7 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -15,7 +16,8 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// The container ignores SIGTERM for an hour. It must be gone when `berth lock` has given the lock up.
+// The container ignores SIGTERM for an hour. Its process must be gone when `berth lock` has given the lock up.
+// `docker ps` cannot tell: it lists a container until dockerd has cleaned up after the process.
 func TestLock_TheManualsRecipeEndsTheContainer(t *testing.T) {
 	t.Parallel()
 	_, recipe, _ := strings.Cut(testutil.ReadPage(t, "../..", "docs/reference/locks.md#run-a-container"), "```sh hosts\nberth ")
@@ -41,11 +43,14 @@ func TestLock_TheManualsRecipeEndsTheContainer(t *testing.T) {
 			_, err := e.TryDocker("exec", "report", "/webapp", "-check", "http://127.0.0.1:8080/")
 			return err
 		})
+		program := "/proc/" + e.Docker("inspect", "-f", "{{.State.Pid}}", "report") + "/exe" // which a zombie has not
+		_, err := os.Stat(program)
+		testutil.NoError(t, err)
 		testutil.NoError(t, end.do(lock.Process.Pid))
 		if err := lock.Wait(); !errors.As(err, new(*exec.ExitError)) { // Wait also awaits the supervisor, which has the pipe.
 			t.Errorf("%s: berth lock ends with %v", end.name, err)
 		}
-		if left := running(e); len(left) > 0 {
+		if _, err := os.Stat(program); !errors.Is(err, os.ErrNotExist) {
 			t.Fatalf("%s: the container still runs: %s", end.name, &output)
 		}
 		testutil.Eventually(t, soon, 100*time.Millisecond, func() error { // by --rm
