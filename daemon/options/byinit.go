@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"berth/internal/config"
+	"berth/internal/config/newinstall"
 	"berth/internal/join/enroll"
 )
 
@@ -27,7 +27,7 @@ func (l *loader) overriddenByInit() {
 	for _, r := range l.given.Replaced {
 		name, setting := filepath.Base(r.Source), r.Key+": "+r.Value
 		loneServer := name == "berth.yaml" && (setting == "server: true" || setting == "bootstrap_expect: 1")
-		if !isInitFile(r.BySource) || isInitFile(r.Source) || loneServer || name == config.DefaultsFile {
+		if !isInitFile(r.BySource) || isInitFile(r.Source) || loneServer || name == newinstall.FileName {
 			continue
 		}
 		remedy := "for it to count, remove the key from " + enroll.ConfigFile

@@ -11,17 +11,21 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-// documentedDefaults returns the column "default" of the reference by key.
-func documentedDefaults() map[string]string {
+// documentedDefaults returns the column "default" of the reference by key, and apart from that what a new installation has.
+func documentedDefaults() (defaults, installed map[string]string) {
 	page, _, _ := strings.Cut(Reference(), "\n## Other names\n")
-	defaults := map[string]string{}
+	defaults, installed = map[string]string{}, map[string]string{}
 	for row := range strings.Lines(page) {
 		for i, key := range listedKeys(row) {
 			values := strings.Split(strings.Split(row, "|")[2], ";") // one for each key of the row, or one for all
-			defaults[key] = strings.TrimSpace(values[i%len(values)])
+			builtIn, other, differs := strings.Cut(strings.TrimSpace(values[i%len(values)]), ", but **")
+			defaults[key] = builtIn
+			if differs {
+				installed[key] = strings.TrimSuffix(other, "** in a new installation")
+			}
 		}
 	}
-	return defaults
+	return defaults, installed
 }
 
 // spellings returns the ways to write a documented default in YAML, since the page does not give a key's type.
@@ -32,13 +36,18 @@ func spellings(text string) []string {
 	return []string{text}
 }
 
-// loadWith loads a file that sets the dotted key to value.
-func loadWith(t *testing.T, file, key, value string, args []string) (*Config, error) {
-	t.Helper()
+// nested returns a YAML document that sets the dotted key to value.
+func nested(key, value string) string {
 	for _, name := range slices.Backward(strings.Split(key, ".")) {
 		value = "{" + name + ": " + value + "}"
 	}
-	testutil.NoError(t, os.WriteFile(file, []byte(value), 0o600))
+	return value
+}
+
+// loadWith loads a file that sets the dotted key to value.
+func loadWith(t *testing.T, file, key, value string, args []string) (*Config, error) {
+	t.Helper()
+	testutil.NoError(t, os.WriteFile(file, []byte(nested(key, value)), 0o600))
 	return Load(sources(t, nil, append([]string{"-config-file", file}, args...)...))
 }
 
@@ -61,7 +70,7 @@ func differences(path string, a, b reflect.Value) (paths []string) {
 
 // People copy defaults from the reference into their files, and expect that nothing changes.
 func TestReference_WritingADefaultChangesNothing(t *testing.T) {
-	defaults := documentedDefaults()
+	defaults, _ := documentedDefaults()
 	if len(defaults) < 250 {
 		t.Fatalf("only %d keys", len(defaults))
 	}
@@ -88,6 +97,19 @@ func TestReference_WritingADefaultChangesNothing(t *testing.T) {
 				t.Errorf("%s: with %v, writing the default %q changes %v", key, args, text, changed)
 			}
 		}
+	}
+}
+
+func TestReference_HasTheDefaultsOfANewInstallation(t *testing.T) {
+	_, installed := documentedDefaults()
+	args := []string{"-dev"}
+	for key, value := range installed {
+		args = append(args, "-config", nested(key, value))
+	}
+	got, want := load(t, args...), load(t, append(newInstallation(t), "-dev")...)
+	got.Files = want.Files
+	if changed := differences("Config", reflect.ValueOf(*got), reflect.ValueOf(*want)); changed != nil {
+		t.Errorf("with %v, a new installation differs in %v", installed, changed)
 	}
 }
 

@@ -1,19 +1,16 @@
 package options
 
 import (
-	"os"
 	"testing"
 
 	"berth/dnsproxy"
 	"berth/dnsproxy/forward"
-	"berth/internal/config"
+	"berth/internal/config/newinstall"
 	"berth/internal/testkit/testutil"
 )
 
 func newInstallation(t *testing.T) []string {
-	text, err := os.ReadFile("../../cmd/berth/internal/hostinit/newinstall/defaults.yaml")
-	testutil.NoError(t, err)
-	return []string{"-config-file", write(t, config.DefaultsFile, string(text))}
+	return []string{"-config-file", write(t, newinstall.FileName, newinstall.Defaults)}
 }
 
 func TestNewInstallation_LeavesTheUpstreamsResponsesAlone(t *testing.T) {

@@ -1,7 +1,9 @@
 package options
 
+import "berth/internal/config/newinstall"
+
 // Reference is docs/reference/config.md.
-func Reference() string { return table().Reference(introduction) }
+func Reference() string { return table().Reference(introduction, newinstall.Defaults) }
 
 const introduction = `# Configuration
 
@@ -14,10 +16,11 @@ After a reload, ` + "`berth status`" + ` names those that wait for one.
 Durations look like ` + "`10s`, `5m`, `12h`, `1d` or `2w`" + `.
 Addresses may be go-sockaddr templates such as ` + "`{{ GetInterfaceIP \"eth0\" }}`" + `.
 Defaults are in YAML, and a blank one is false, 0 or empty. Where the default is *unset*, omitting the key has an effect
-of its own, which the description gives. A new installation changes six defaults in /etc/berth/00-defaults.yaml:
-` + "`registrator.explicit`, `consul.strict_env`, `dns_config.hold_last_healthy`, `dns_config.stop_rebind`" + `,
-` + "`consul.reverse_names` and, unless you set `backup.keep`, `backup.keep_daily`" + `.
-Two of these keys are in the section ` + "`consul`" + `, which earlier releases ignore, so that the file survives a rollback.
+of its own, which the description gives.
+
+Some keys have a second default for a **new installation**. The package and ` + "`berth init`" + ` write those values to
+/etc/berth/00-defaults.yaml, which your other files override. An upgrade never changes that file, so an older
+installation keeps the defaults that it began with. An agent without the file has the first value.
 
 ## Files
 
@@ -35,7 +38,7 @@ for all files, and reads a directory's files whatever their extension. It skips 
   As in Consul, ` + "`acl_datacenter`" + ` enables ACLs unless ` + "`acl.enabled`" + ` is set. They stay off, with a warning, on a server
   that has other servers but no encryption, no tokens and no default deny.
 
-## The advertise address
+## The advertised address
 
 Without ` + "`advertise_addr`" + ` and ` + "`bind_addr`" + `, an agent keeps its previous address. If that is gone, it takes the new address
 of the same interface. Failing that, it takes the first kind that the host has: private IPv4, 100.64.0.0/10 as

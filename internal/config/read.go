@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"berth/internal/config/newinstall"
 	"berth/internal/host/filewatch"
 )
 
@@ -55,7 +56,7 @@ type Given struct {
 	format   string
 	problems []string
 	set      values          // by the user
-	preset   map[string]bool // keys whose value comes from DefaultsFile
+	preset   map[string]bool // keys whose value is a default of a new installation
 	origins  map[string]origin
 	all      values // with layers and defaults, after Fill
 }
@@ -236,7 +237,7 @@ func (g *Given) text(name, format string, text []byte) {
 	}
 	g.trace(name, layer)
 	g.add(layer)
-	if filepath.Base(name) == DefaultsFile {
+	if filepath.Base(name) == newinstall.FileName {
 		for key := range layer {
 			if o := g.table.byKey[key]; o != nil && o.alias != nil {
 				key = o.alias.Of
@@ -273,10 +274,7 @@ func (g *Given) Has(key string) bool {
 	return false
 }
 
-// DefaultsFile has the settings that a new installation starts with.
-const DefaultsFile = "00-defaults.yaml"
-
-// Chosen is Has for a single key, except that a value from DefaultsFile is not the user's choice.
+// Chosen is Has for a single key, except that a default of a new installation is not the user's choice.
 func (g *Given) Chosen(key string) bool { return g.Has(key) && !g.preset[key] }
 
 // Text returns what the user has set for a key, or "".

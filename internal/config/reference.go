@@ -9,12 +9,12 @@ import (
 )
 
 // Reference returns a description of every key in Markdown, after an introduction: its flag and
-// default, and whether a reload applies it.
-func (t *Table) Reference(intro string) string {
+// default, and whether a reload applies it. The YAML document installed has what a new installation sets.
+func (t *Table) Reference(intro, installed string) string {
 	var b strings.Builder
 	b.WriteString(intro)
 	t.writeFileOnly(&b)
-	t.writeSections(&b)
+	t.writeSections(&b, &Given{table: t, set: t.layer(installed)})
 	t.writeAliases(&b)
 	t.writeStanzas(&b)
 	t.writeIgnored(&b)
@@ -32,7 +32,7 @@ func (t *Table) writeFileOnly(b *strings.Builder) {
 }
 
 // writeSections writes a table for each title. Keys with the same description share a row.
-func (t *Table) writeSections(b *strings.Builder) {
+func (t *Table) writeSections(b *strings.Builder, installed *Given) {
 	title := ""
 	sections := groupBy(t.options, func(o *option) string {
 		title = cmp.Or(t.titles[o.key], title)
@@ -43,17 +43,28 @@ func (t *Table) writeSections(b *strings.Builder) {
 		b.WriteString("| key (flag) | default | description |\n|---|---|---|\n")
 		section = slices.DeleteFunc(section, func(o *option) bool { return o.alias != nil })
 		for _, row := range groupBy(section, (*option).doc) {
-			var defaults []string
-			for _, o := range row {
-				defaults = append(defaults, cmp.Or(o.startText(), "unset"))
-			}
-			initial := strings.Join(defaults, "; ")
-			if len(slices.Compact(defaults)) == 1 {
-				initial = row[0].startText()
-			}
-			fmt.Fprintf(b, "| %s | %s | %s |\n", keysText(row), cell(initial), cell(row[0].doc()))
+			fmt.Fprintf(b, "| %s | %s | %s |\n", keysText(row), cell(defaultsText(row, installed)), cell(row[0].doc()))
 		}
 	}
+}
+
+// defaultsText has the default of each key in a row, or one for all if they agree.
+func defaultsText(row []*option, installed *Given) string {
+	var defaults []string
+	for _, o := range row {
+		text := o.startText()
+		if value := installed.Text(o.key); value != "" {
+			text = fmt.Sprintf("%s, but **%s** in a new installation", cmp.Or(text, fmt.Sprint(reflect.Zero(o.typ))), value)
+		}
+		defaults = append(defaults, text)
+	}
+	if len(slices.Compact(slices.Clone(defaults))) == 1 {
+		return defaults[0]
+	}
+	for i := range defaults {
+		defaults[i] = cmp.Or(defaults[i], "unset")
+	}
+	return strings.Join(defaults, "; ")
 }
 
 func (t *Table) writeAliases(b *strings.Builder) {

@@ -97,7 +97,7 @@ stage() { # ARCH
 	fi
 	mkdir -p "$dir/lib/systemd/system"
 	install -m 644 packaging/berth.service packaging/berth-{shutdown,podman}.service "$dir/lib/systemd/system/"
-	install -m 644 packaging/berth.yaml cmd/berth/internal/hostinit/newinstall/defaults.yaml "$dir/share/berth/"
+	install -m 644 packaging/berth.yaml internal/config/newinstall/defaults.yaml "$dir/share/berth/"
 	install -m 755 packaging/service.sh "$dir/share/berth/"
 	install -m 755 packaging/install.sh "$dir/"
 }

@@ -11,7 +11,7 @@ import (
 
 // newInstall is the argument for the settings that berth init writes.
 func newInstall(t *testing.T) string {
-	path, err := filepath.Abs("../../cmd/berth/internal/hostinit/newinstall/defaults.yaml")
+	path, err := filepath.Abs("../../internal/config/newinstall/defaults.yaml")
 	testutil.NoError(t, err)
 	return "-config-file=" + path
 }

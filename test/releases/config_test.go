@@ -63,7 +63,7 @@ func TestConfigDefaultsSuitThePreviousRelease(t *testing.T) {
 		if testrelease.Before(r.commit, testrelease.Fourth) {
 			t.Skip("docs/reference/older-releases.md has the steps")
 		}
-		cmd := exec.Command(r.binary, "validate", "../../cmd/berth/internal/hostinit/newinstall/defaults.yaml")
+		cmd := exec.Command(r.binary, "validate", "../../internal/config/newinstall/defaults.yaml")
 		cmd.Env = []string{"BERTH_DATA_DIR=" + t.TempDir(), "BERTH_BIND_ADDR=127.0.0.1"}
 		output(t, cmd)
 	})

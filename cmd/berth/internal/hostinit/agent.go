@@ -12,8 +12,8 @@ import (
 
 	"berth/cmd/berth/internal/hostinit/internal/conffile"
 	"berth/cmd/berth/internal/hostinit/internal/datamove"
-	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
+	"berth/internal/config/newinstall"
 	"berth/internal/datadir"
 	"berth/internal/host/filewatch"
 	"berth/internal/join/enroll"

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"berth/cmd/berth/internal/hostinit/newinstall"
 	"berth/daemon/options"
 	"berth/internal/config"
+	"berth/internal/config/newinstall"
 	"berth/internal/datadir/backupfile"
 )
 

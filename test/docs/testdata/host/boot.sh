@@ -28,7 +28,7 @@ echo 'berth:x:4241:' >>/etc/group
 
 install -d -g berth -m 0750 /etc/berth
 install -g berth -m 0640 packaging/berth.yaml /etc/berth/berth.yaml
-install -g berth -m 0640 cmd/berth/internal/hostinit/newinstall/defaults.yaml /etc/berth/00-defaults.yaml
+install -g berth -m 0640 internal/config/newinstall/defaults.yaml /etc/berth/00-defaults.yaml
 if [ -d /var/backups ]; then
 	mount -t tmpfs -o mode=0755 tmpfs /var/backups
 	install -d -o berth -g berth -m 0700 /var/backups/berth
