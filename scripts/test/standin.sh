@@ -7,7 +7,7 @@
 # Debian has no Traefik: its stand-in holds the static binary that BERTH_TEST_TRAEFIK names.
 # The exit status is 3 if there is neither an image nor a stand-in. BERTH_NO_PULL=1 does not pull.
 #
-#   scripts/test/standin.sh haproxy|nginx|nginx-srv|caddy|mariadb|traefik|prometheus|golang|alpine...
+#   scripts/test/standin.sh haproxy|nginx|nginx-srv|caddy|mariadb|traefik|prometheus[-dns|-api]|golang|alpine...
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -139,6 +139,25 @@ build_traefik() { # ROOT
 	echo 'ENTRYPOINT ["/usr/local/bin/traefik"]'
 }
 
+build_prometheus-dns() { # ROOT
+	[ -n "${BERTH_TEST_PROMETHEUS:-}" ] || scripts/test/debroot.sh --fetch build/debroot/prometheus prometheus
+	add_program "$1" "${BERTH_TEST_PROMETHEUS:-build/debroot/prometheus/usr/bin/prometheus}" /prometheus
+	run_prometheus "$1" '"--config.file=/etc/prometheus/prometheus.yml", "--storage.tsdb.path=/tmp"'
+}
+
+# Debian's Prometheus lacks Consul discovery. VictoriaMetrics has it, and reads the same file.
+build_prometheus-api() { # ROOT
+	if [ -n "${BERTH_TEST_PROMETHEUS:-}" ]; then build_prometheus-dns "$1" && return; fi
+	scripts/test/debroot.sh --fetch build/debroot/victoria-metrics victoria-metrics
+	add_program "$1" build/debroot/victoria-metrics/usr/bin/victoria-metrics /prometheus
+	run_prometheus "$1" '"-promscrape.config=/etc/prometheus/prometheus.yml", "-storageDataPath=/tmp", "-httpListenAddr=:9090"'
+}
+
+run_prometheus() { # ROOT ARGUMENTS: as the user of the official image
+	install -d -m 1777 "$1/tmp"
+	printf 'USER 65534\nEXPOSE 9090\nENTRYPOINT ["/prometheus", %s]\n' "$2"
+}
+
 # have_official IMAGE. Version 0.1.0 left stand-ins under official names: such a tag is removed.
 have_official() {
 	local labels
@@ -177,10 +196,10 @@ for name in "$@"; do
 	caddy) official=caddy:2 ;;
 	mariadb) official=mariadb:10.11 ;;
 	traefik) official=traefik:v3.6 ;;
-	prometheus) official=prom/prometheus:v3.5.0 ;;
+	prometheus | prometheus-dns | prometheus-api) official=prom/prometheus:v3.5.0 ;;
 	golang) official=golang:1.27 ;;
 	alpine) official=alpine:3.22 ;;
-	*) echo "standin: $name is unknown: say haproxy, nginx, nginx-srv, caddy, mariadb, traefik, prometheus, golang or alpine" >&2; exit 1 ;;
+	*) echo "standin: $name is unknown: say haproxy, nginx, nginx-srv, caddy, mariadb, traefik, prometheus[-dns|-api], golang or alpine" >&2; exit 1 ;;
 	esac
 	standin=berth-standin-$name built=
 	if docker image inspect "$standin" >/dev/null 2>&1; then built=1; fi
@@ -195,6 +214,7 @@ for name in "$@"; do
 		[ -n "${BERTH_TEST_TRAEFIK:-}" ] || unavailable "$official" BERTH_TEST_TRAEFIK
 		build_standin traefik
 		;;
+	prometheus-*) build_standin "$name" ;; # anew, since BERTH_TEST_PROMETHEUS may have changed
 	caddy) # an engine may still have one without a shell
 		[[ $(docker image inspect -f '{{.Config.Labels}}' "$standin" 2>/dev/null) == *berth.shell* ]] || build_standin caddy
 		;;

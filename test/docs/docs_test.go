@@ -8,7 +8,7 @@
 // `sh fails` must fail, and if an `output` block follows, it is run again until it fails with that on
 // its standard output and error. A `yaml` or `json` block is a configuration that must validate.
 // `sh move` needs several hosts, and is run by TestMigrate in test/e2e; `sh hosts` likewise by
-// test/hosts, test/install or test/e2e. Other blocks with `sh` are refused.
+// test/hosts, test/install, test/compat or test/e2e. Other blocks with `sh` are refused.
 //
 // A page runs in one shell in the repository's root, unless its fences name hosts, as in
 // `sh run server-1 server-2`. Then every `sh run`, `sh look` and `sh fails` must do so, and runs on
