@@ -44,7 +44,7 @@ dist-test: hosts-image ## install-test, and the files of `make dist`: contents, 
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	$(GOTEST) -tags hosts -timeout 30m ./test/install $(INSTALL_ARGS)
 
-##@ Publish (CONTRIBUTING.md)
+##@ Publish (test/DESIGN.md)
 
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0

@@ -21,7 +21,7 @@ endif
 # A test leaves CI only by calling testutil.Long. Patterns of names divide a package between two suites of CI, or are
 # shortcuts, and internal/testkit/suites tests that no name falls between them.
 
-##@ Tests (CONTRIBUTING.md)
+##@ Tests (test/DESIGN.md)
 
 test: ## unit and e2e-quick; skips and lists what needs root or Docker, unless CI=true
 	@scripts/setup.sh --optional curl iproute2 iptables gpg gpg-agent
