@@ -147,7 +147,7 @@ func TestThreeHosts(t *testing.T) {
 	doc.Run("curl", h1)
 	doc.Run("docker run", h1)
 	doc.RunOnTerminal("berth explain", h1)
-	l.ReadTutorial("README.md").Run("curl", h1)
+	followReadme(l, h2, h1)
 	h3.Sh("docker run -d --name pay -p 8082:8080 -l SERVICE_8080_NAME=pay -l SERVICE_8080_CHECK_HTTP=/health webapp; berth wait pay")
 	for _, h := range all {
 		h.Sh("berth wait pay.service.consul")

@@ -3,6 +3,8 @@
 package hosts
 
 import (
+	"time"
+
 	"berth/internal/testkit/lab"
 	"berth/internal/testkit/testutil"
 )
@@ -19,6 +21,18 @@ func redeployWhileCalling(l *lab.Lab, threeHosts *lab.Tutorial, caller *lab.Host
 	}
 	caller.Await("touch /run/enough; ! systemctl is-active calls")
 	testutil.Equal(l.T, caller.Sh("sort -u calls"), "web on host-2\nweb on host-3")
+}
+
+// followReadme pastes the README's first example. The example server stands in for nginx.
+func followReadme(l *lab.Lab, backend, caller *lab.Host) {
+	page := l.ReadTutorial("README.md")
+	backend.Sh(`tar -C /shared -c webapp | docker import -c 'ENTRYPOINT ["/webapp", "-name", "nginx", "80"]' - nginx`)
+	page.Run("docker run", backend)
+	testutil.Eventually(l.T, lab.Patience, 200*time.Millisecond, func() error {
+		_, err := caller.Try(page.Script("curl") + " | grep -x nginx")
+		return err
+	})
+	backend.Sh("docker rm -f hello")
 }
 
 // useAPIFromContainer follows the manual on a server. Debian's curl stands in for the official image.
