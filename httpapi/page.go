@@ -102,9 +102,7 @@ A query ends when its result changes. As in Consul, it may also end with the sam
 - A client agent reports ` + "`X-Consul-KnownLeader: false`" + ` once its catalog replica is more than 2 s old.
 - A change of a token, role or policy ends only the queries of the tokens that it affects, and reads below ` + "`/v1/acl/`" + `.
 
-Unlike Consul's, these queries stay blocked while their result is the same: ` + "`/v1/operator/usage`" + `, an empty key prefix, and
-` + "`/v1/health/state/critical`" + `. These end more often: ` + "`/v1/catalog/service/`" + ` and ` + "`/v1/catalog/node/`" + ` at changes of their
-checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL reads at any change of access control.
+A few queries [end more or less often](../../httpapi/DESIGN.md#differences-from-consul) than Consul's.
 
 ## Additions
 
@@ -114,15 +112,8 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
 - ` + "`/v1/catalog/explain`" + ` does so for all hosts within 2 s. An unresponsive host has an ` + "`Error`" + `.
 - ` + "`/v1/agent/resolve?name=web.service.consul&type=SRV`" + ` returns a host's DNS response. With ` + "`why`" + ` it also has
   [the decision](dns.md#which-source-responds) behind that response.
-- ` + "`/v1/agent/reach/web`" + ` returns the [advice](../troubleshooting.md#a-request-does-not-arrive) on calling a
-  service from the agent's host. Each group in ` + "`Clients`" + ` has a ` + "`URL`" + `, or ` + "`Why`" + ` it has
-  none. The agent reads its own catalog replica and connects to no instance. Without a readable instance, the object has at most
-  the DNS options ` + "`OnlyPassing`" + ` and ` + "`LastKnown`" + `. With ` + "`?hides`" + `, a note names a machine that the short name hides.
-  ` + "`dc=`" + ` asks that datacenter for the instances, and ` + "`?snippets`" + ` adds those of the [web UI](web-ui.md).
-  ` + "`URLs`" + ` has [the service's URLs](addresses.md#the-urls-of-a-service), the best first.
-- ` + "`/v1/agent/urls`" + ` maps each service of the agent's datacenter to its best URL, if it has one.
-  With ` + "`?links`" + `, each service has an object instead. Its ` + "`URL`" + ` is the best one [that is not likely to fail](web-ui.md), and
-  ` + "`ByAddress`" + ` is one for devices that do not use berth's DNS.
+- ` + "`/v1/agent/reach/web`" + ` says how this host can call a service, and ` + "`/v1/agent/urls`" + ` maps each service to its best
+  [URL](addresses.md#the-urls-of-a-service).
 - ` + "`/v1/catalog/instances`" + ` lists all instances by node, with their [verdicts](failures.md#verdicts). ` + "`only-passing=`" + ` overrides
   that option of the responding agent. A blocking query may return only the changed nodes, without ` + "`Verdict`" + ` and ` + "`Reason`" + `.
   Read the whole list again when ` + "`Rules`" + ` changes.
@@ -132,13 +123,7 @@ checks, ` + "`/v1/health/checks/`" + ` at changes of its instances, and ACL read
   as a number, a string or a list.
 - Both maintenance endpoints take ` + "`for=30m`" + ` (1s to 720h). The check then has ` + "`Until`" + `, the end in Unix nanoseconds,
   and ` + "`By`" + `, the requester's AccessorID. For an instance, node:write on its host with service:read is enough.
-- ` + "`/v1/session/create?lease=30s`" + ` replaces the body's TTL with that one, and its behaviour with ` + "`release`" + `.
-  [` + "`berth lock`" + `](locks.md#ride-out-a-longer-outage) uses it, because a leader that cannot end a lease ignores it.
-- With ` + "`?live`" + `, a read of nodes, instances or checks, or of ` + "`/v1/health/undrained/`" + `, gets what the agent's DNS has while the
-  hosts [tell each other their instances](../names.md#without-a-leader). It then does not block, and its index is 1. Any other
-  request with ` + "`?live`" + ` fails at once if it needs a server and all have failed.
-- With ` + "`?writable`" + `, ` + "`/v1/catalog/services`" + `, ` + "`/v1/catalog/service/`" + ` and the instance and check lists under ` + "`/v1/health/`" + `
-  include services that the token may write. For a node that it may not read, they show only the name.
+- berth's own commands and web UI use [further parameters](../../httpapi/DESIGN.md#parameters-for-berths-own-clients).
 
 The explain endpoints show a container if the token has service:read on each of its services, or on all services if it
 has none. Resolving ` + "`NAME.service.DOMAIN`" + ` needs read access to the service and its nodes; other names need it to all

@@ -5,7 +5,6 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -126,19 +125,18 @@ func TestFeatures_ImportOnlyTheListedSiblings(t *testing.T) {
 }
 
 func TestFeatures_AreDrawn(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs/architecture.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	missing := map[string]bool{}
 	for _, s := range sources(t) {
 		component, own := feature(s.dir)
 		if own == "" || isTestCode(s.dir) || missing[s.dir] {
 			continue
 		}
-		section := regexp.MustCompile(`(?s)\n### ` + component + `\n(.*?)\n#`).Find(page)
-		if missing[s.dir] = !strings.Contains(string(section), "`"+own+"`"); missing[s.dir] {
-			t.Errorf("docs/architecture.md lacks %s under %s", own, component)
+		page, err := os.ReadFile(filepath.Join(root, component, "DESIGN.md"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if missing[s.dir] = !strings.Contains(string(page), "`"+own+"`"); missing[s.dir] {
+			t.Errorf("%s/DESIGN.md lacks %s among its packages", component, own)
 		}
 	}
 }
