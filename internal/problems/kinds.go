@@ -46,7 +46,7 @@ var (
 			"it"})
 	KindSearchDomain = declare("search-domain", row{severity: Warning,
 		what: "A Compose project's names on $node can lead to another application",
-		openWhile: "an earlier release's install has left [`service.consul` in the search list](older-releases.md#from-020) of a host " +
+		openWhile: "an earlier release's install has left [`service.consul` in the search list](older-releases.md) of a host " +
 			"with Docker"})
 	KindFailoverDenied = declare("failover-denied", row{severity: Warning,
 		what:      "DNS on $node cannot read a failover datacenter",
@@ -175,11 +175,11 @@ var (
 	KindRouteLost = declare("route-lost", row{severity: Warning, advice: true,
 		what:      "The proxy on $node no longer serves $service",
 		remedy:    routeRemedy,
-		openWhile: "a host fails that proof, but another passes it, or it is that of a path or a wildcard; `berth doctor` still exits with 0"})
+		openWhile: "a host fails a name's proof while another passes it, or the proof of a path or a wildcard fails"})
 	KindRouteCertificate = declare("route-certificate", row{severity: Warning, advice: true,
 		what:      "The proxy on $node will soon lack a certificate for $service",
 		remedy:    "Renew it, or read in the proxy's log why that fails. `berth domain add` with the domain makes the hosts look again.",
-		openWhile: "the certificate of such a name is in the last tenth of its life; `berth doctor` still exits with 0"})
+		openWhile: "the certificate of such a name is in the last tenth of its life"})
 	KindRouteUnproven = declare("route-unproven", row{severity: Warning, advice: true, note: true,
 		what:      "The proxy on $node has not served $service",
 		remedy:    "Repair the proxy's route: `berth domain list` shows all such names. If the name works, run `berth doctor -dismiss $id`.",
@@ -275,8 +275,8 @@ var (
 		what: "New connections between $node and other hosts fail",
 		remedy: "Check the route between them, open the gossip port (ports.serf_lan, 8301 by default) for TCP in both " +
 			"directions, and look for `nf_conntrack: table full` in the kernel's log. Meanwhile DNS may omit the instances at the other end.",
-		openWhile: "gossip has a host as alive, but for 30 s another has reached its gossip port neither way, or " +
-			"[no longer over TCP](failures.md#failed-hosts)"})
+		openWhile: "gossip has a host as alive, but for 30 s another host has not reached its gossip port at all, or " +
+			"[has lost TCP to it](failures.md#failed-hosts)"})
 	KindClonedNetwork = declare("cloned-network", row{severity: Warning,
 		what: "$node has a copy of another host's Docker network",
 		remedy: "On one of the hosts, remove that network and create it again: `docker compose down`, then `docker " +
