@@ -19,15 +19,13 @@ func TestPrometheusRecipes(t *testing.T) {
 	api := l.ReadTutorial("docs/security.md#the-api-from-a-container")
 	service.Dir, page.Dir, api.Dir = "/root/shop", "/root/prometheus", "/root/prometheus"
 	service.Run("compose.yaml", hosts...)
-	service.Run("compose up", hosts...)
 
 	followsTheService := func() {
 		t.Helper()
+		service.Run("compose up", hosts...)
 		page.Look("api/v1/targets", h2)
 		h2.Sh("cd shop; docker compose stop")
 		h2.Await(`test "$(` + page.Script("api/v1/targets") + `)" = '"health":"up"'`)
-		service.Run("compose up", h2)
-		page.Look("api/v1/targets", h2)
 	}
 
 	l.GiveImage("prometheus-dns", "prom/prometheus", h1)
