@@ -1,9 +1,7 @@
 package options
 
-import "berth/internal/config/newinstall"
-
 // Reference is docs/reference/config.md.
-func Reference() string { return table().Reference(introduction, newinstall.Defaults) }
+func Reference() string { return table().Reference(introduction) }
 
 const introduction = `# Configuration
 

@@ -6,15 +6,17 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"berth/internal/config/newinstall"
 )
 
 // Reference returns a description of every key in Markdown, after an introduction: its flag and
-// default, and whether a reload applies it. The YAML document installed has what a new installation sets.
-func (t *Table) Reference(intro, installed string) string {
+// defaults, and whether a reload applies it.
+func (t *Table) Reference(intro string) string {
 	var b strings.Builder
 	b.WriteString(intro)
 	t.writeFileOnly(&b)
-	t.writeSections(&b, &Given{table: t, set: t.layer(installed)})
+	t.writeSections(&b, &Given{table: t, set: t.layer(newinstall.Defaults)})
 	t.writeAliases(&b)
 	t.writeStanzas(&b)
 	t.writeIgnored(&b)
