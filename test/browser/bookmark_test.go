@@ -1,9 +1,7 @@
 package browser
 
 import (
-	"cmp"
 	"context"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -49,13 +47,10 @@ func (p *page) pictures(name string) {
 // inBrowser starts Chromium with a profile, and quits it after visit. Pages of berth.example are no secure context.
 func inBrowser(t *testing.T, profile string, a *agent, visit func(*page)) {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.StartTimeout(soon),
-		chromedp.ExecPath(cmp.Or(os.Getenv("CHROMIUM"), "chromium")), chromedp.UserDataDir(profile),
+	ctx, kill, err := startChromium(chromedp.UserDataDir(profile),
 		chromedp.Flag("host-resolver-rules", "MAP berth.example 127.0.0.1"), chromedp.Flag("no-proxy-server", true))
-	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
-	defer stop()
-	ctx, _ := chromedp.NewContext(allocator)
-	testutil.NoError(t, chromedp.Do(ctx))
+	defer kill()
+	testutil.NoError(t, err)
 	visit(&page{t: t, ctx: ctx, base: strings.Replace(a.url, "127.0.0.1", "berth.example", 1)})
 	testutil.NoError(t, chromedp.Cancel(ctx))
 }

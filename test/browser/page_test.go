@@ -24,19 +24,6 @@ import (
 // soon is the limit of what promises no time: only what hangs exceeds it, however busy the machine is.
 const soon = 45 * time.Second
 
-// chromium is one browser for all tests; each page has a context of its own: its storage and its cookies.
-var chromium = sync.OnceValues(func() (context.Context, error) {
-	path := os.Getenv("CHROMIUM")
-	if path == "" {
-		path = "chromium"
-	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.StartTimeout(soon),
-		chromedp.Flag("host-resolver-rules", "MAP rebound.example 127.0.0.1")) // see TestOtherSites
-	allocator, _ := chromedp.NewExecAllocator(context.Background(), options...)
-	ctx, _ := chromedp.NewContext(allocator)
-	return ctx, chromedp.Do(ctx)
-})
-
 // page is a tab with the web interface of an agent. A script error, or a report of the content policy, fails the test.
 type page struct {
 	t    testing.TB

@@ -1,7 +1,6 @@
 package browser
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -45,17 +44,15 @@ func withLocalResolver(t *testing.T) context.Context {
 	conf, wrapper := filepath.Join(dir, "resolv.conf"), filepath.Join(dir, "chromium")
 	script := fmt.Sprintf(`#!/bin/sh
 exec unshare -m sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' '%s' '%s' "$@"
-`, conf, cmp.Or(os.Getenv("CHROMIUM"), "chromium"))
+`, conf, chromiumPath)
 	testutil.NoError(t, os.WriteFile(conf, []byte("nameserver 127.0.0.1\n"), 0o644))
 	testutil.NoError(t, os.WriteFile(wrapper, []byte(script), 0o755))
 	// By default Chromium waits for an HTTPS record only 50 ms longer than for the address, which a busy machine may miss.
 	patient := "UseDnsHttpsSvcb:UseDnsHttpsSvcbInsecureExtraTimeMin/10s/UseDnsHttpsSvcbInsecureExtraTimeMax/10s"
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.StartTimeout(soon),
-		chromedp.ExecPath(wrapper), chromedp.Flag("no-proxy-server", true), chromedp.Flag("enable-features", "AsyncDns,"+patient))
-	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
-	t.Cleanup(stop)
-	ctx, _ := chromedp.NewContext(allocator)
-	testutil.NoError(t, chromedp.Do(ctx))
+	ctx, kill, err := startChromium(chromedp.ExecPath(wrapper), chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("enable-features", "AsyncDns,"+patient))
+	t.Cleanup(kill)
+	testutil.NoError(t, err)
 	return ctx
 }
 
