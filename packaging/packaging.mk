@@ -37,12 +37,12 @@ ansible-test: build deb ## the Ansible role on five hosts: a new cluster, and on
 
 install-test: hosts-image ## docs/install.md on a host with systemd: deb, rpm, tarball and source
 	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
-	$(GOTEST) -tags hosts -timeout 20m -short ./test/install $(INSTALL_ARGS)
+	$(GOTEST) -tags hosts -short ./test/install $(INSTALL_ARGS)
 
 dist-test: hosts-image ## install-test, and the files of `make dist`: contents, reproducibility, arm agents under qemu-user
 	@scripts/test/debroot.sh --fetch build/debroot/rpm rpm rpm-common
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
-	$(GOTEST) -tags hosts -timeout 30m ./test/install $(INSTALL_ARGS)
+	$(GOTEST) -tags hosts ./test/install $(INSTALL_ARGS)
 
 ##@ Publish (test/DESIGN.md)
 

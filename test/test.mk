@@ -1,8 +1,11 @@
 CPUS       := $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 # How many tests run at once where they wait more than they compute.
 WAITERS    := $(shell echo $$((2 * $(CPUS))))
+# Only a suite that hangs may reach this limit: beside another one, it can take three times as long as alone.
+# The few suites that run for longer pass their own.
+TIMEOUT    := -timeout 30m
 # Vet is left to `make lint`. internal/testkit/suites sets JSON.
-GOTEST      = $(GO) test $(JSON) -vet off -count=1
+GOTEST      = $(GO) test $(JSON) -vet off -count=1 $(TIMEOUT)
 SUITES      = MAKE='$(MAKE_COMMAND)' $(GO) run ./internal/testkit/suites
 # `make test` fetches for its suites, and then turns this off so that they do not wait for the network again.
 BERTH_FETCH ?= scripts/test/fetch.sh
@@ -75,11 +78,11 @@ LONGEST := ./cmd/berth ./registrator ./httpapi ./store/consensus ./store/gossip 
 HOST_DNS := ^TestHost_(Namespace|Owners|Containers)$$
 unit: ## the tests of all packages, except those of host-dns
 	@$(BERTH_FETCH) engine dnsmasq
-	$(GOTEST) -timeout 10m -p $$(($(WAITERS) + 1)) -parallel 4 -skip '$(HOST_DNS)' $(LONGEST) ./...
+	$(GOTEST) -p $$(($(WAITERS) + 1)) -parallel 4 -skip '$(HOST_DNS)' $(LONGEST) ./...
 
 host-dns: ## `berth host install` with real resolvers, network managers and dockerd, each in namespaces
 	@$(BERTH_FETCH) host-dns
-	$(GOTEST) -timeout 10m -parallel $(WAITERS) -run '$(HOST_DNS)' ./cmd/berth
+	$(GOTEST) -parallel $(WAITERS) -run '$(HOST_DNS)' ./cmd/berth
 
 e2e: build ## the binary with real Docker engines, DNS clients and databases
 	@$(BERTH_FETCH) e2e
@@ -88,14 +91,14 @@ e2e: build ## the binary with real Docker engines, DNS clients and databases
 QUICK := TestContainer_|TestServer_|TestAgent_|TestHistory_|TestLimits_At
 e2e-quick: build ## of e2e, containers' life cycle, crashes and limits; the manual's links and examples
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 10m -parallel $(CPUS) -short -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand \
+	$(GOTEST) -tags e2e -parallel $(CPUS) -short -run '$(QUICK)|TestPages_' -skip TestPages_EveryCommand \
 		./test/e2e ./test/docs
 
 # A test of init or recover waits for a minute or two, and its agents use about a tenth of a CPU meanwhile.
 E2E_PARALLEL ?= 12
 e2e-short: build ## e2e without e2e-quick and the long tests
 	@$(BERTH_FETCH) engine
-	$(GOTEST) -tags e2e -timeout 20m -parallel $(E2E_PARALLEL) -short -skip '$(QUICK)' ./test/e2e
+	$(GOTEST) -tags e2e -parallel $(E2E_PARALLEL) -short -skip '$(QUICK)' ./test/e2e
 
 # The tests of the other packages take Linux for granted, or are too long to run twice.
 PORTABLE := ./dnsproxy/... ./test/portable ./cmd/berth/internal/proctree ./agent/journal \
@@ -108,7 +111,7 @@ endif
 PORTABLE_SOURCE = $(sort $(dir $(shell find . -path ./build -prune -o -name '*_portable.go' -print)))
 portable: ## the code for macOS, which the build tag portable selects on Linux
 	$(GO) build -tags portable -ldflags '$(LDFLAGS)' -o bin/portable/berth ./cmd/berth
-	BERTH_BIN='$(CURDIR)/bin/portable/berth' $(GOTEST) -tags portable -timeout 10m -p $(WAITERS) -parallel 8 \
+	BERTH_BIN='$(CURDIR)/bin/portable/berth' $(GOTEST) -tags portable -p $(WAITERS) -parallel 8 \
 		-short -skip '$(PORTABLE_SKIP)' $(PORTABLE)
 	$(GOTEST) -tags portable -run TestPortable_ ./daemon/options
 
@@ -125,13 +128,13 @@ ARM := . ./agent/journal ./dnsproxy/wire ./dnsproxy/internal/... ./httpapi/inter
 arm: ## the short tests of the parsers and the storage for arm64 and armv7, under qemu-user
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	for target in arm64:aarch64 arm:arm; do \
-		LD_LIBRARY_PATH=$$(cat build/debroot/qemu/.libs) GOARCH=$${target%:*} GOARM=7 $(GOTEST) -short -timeout 20m \
+		LD_LIBRARY_PATH=$$(cat build/debroot/qemu/.libs) GOARCH=$${target%:*} GOARM=7 $(GOTEST) -short \
 			-exec "'$(CURDIR)/build/debroot/qemu/usr/bin/qemu-$${target#*:}'" $(ARM) || exit; \
 	done
 
 engine-oldest: build ## containers' life cycle on Docker 20.10
 	@BERTH_TEST_ENGINE=bookworm $(BERTH_FETCH) engine
-	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 10m \
+	BERTH_TEST_ENGINE=bookworm BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e \
 		-run 'TestContainer_|TestEngine_|TestNetworks_' -skip Storm ./test/e2e
 
 engine-newest: build ## unit, host-dns, e2e and docs on the Docker and Compose of Debian unstable
@@ -140,7 +143,7 @@ engine-newest: build ## unit, host-dns, e2e and docs on the Docker and Compose o
 browser: build ## the web UI in Chromium, with real agents and containers
 	@scripts/setup.sh chromium curl
 	@$(BERTH_FETCH) browser
-	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) -timeout 10m .
+	cd test/browser && BERTH_REQUIRE_DOCKER=1 $(GOTEST) .
 
 DEMOS := TestStacks_|TestCompose_Up
 docs: DOCS_ARGS = -short -skip '$(DEMOS)'
@@ -151,7 +154,7 @@ docs-long: ## docs and demos, with the demos in which a datacenter or a database
 docs demos docs-long: build
 	@scripts/setup.sh curl iproute2 iptables
 	@$(BERTH_FETCH) docs
-	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -timeout 25m -parallel 2 $(DOCS_ARGS) ./test/docs
+	BERTH_REQUIRE_DOCKER=1 $(GOTEST) -tags e2e -parallel 2 $(DOCS_ARGS) ./test/docs
 
 FAULT_DURATION ?= 1m
 fault: build ## every promised failure on real processes, and schedule; BERTH_SEED=N repeats a schedule
@@ -159,17 +162,17 @@ fault: build ## every promised failure on real processes, and schedule; BERTH_SE
 	@$(BERTH_FETCH) engine
 	BERTH_FLIPS=300 $(GOTEST) -run Flip ./store/consensus
 	BERTH_REQUIRE_FAULT=1 BERTH_REQUIRE_DOCKER=1 BERTH_FAULT_DURATION=$(FAULT_DURATION) \
-		$(GOTEST) -tags fault -timeout 30m -parallel $(WAITERS) $(FAULT_ARGS) ./test/fault
+		$(GOTEST) -tags fault -parallel $(WAITERS) $(FAULT_ARGS) ./test/fault
 
 fault-short: FAULT_ARGS = -short -skip TestSchedule
 fault-short: fault ## fault without schedule and the long tests
 
 schedule: build ## of fault, the fixed seeds that cover every kind of step
 	@BERTH_NO_DOCKER=1 scripts/setup.sh iproute2 iptables strace
-	BERTH_REQUIRE_FAULT=1 $(GOTEST) -tags fault -timeout 15m -run TestSchedule ./test/fault
+	BERTH_REQUIRE_FAULT=1 $(GOTEST) -tags fault -run TestSchedule ./test/fault
 
 churn: ## containers, checks, sessions and names come and go; heap, goroutines and files must stay level
-	GOGC=400 $(GOTEST) -tags churn -cpu 1 -timeout 30m -v -run TestChurn $(CHURN_ARGS) ./daemon
+	GOGC=400 $(GOTEST) -tags churn -cpu 1 -v -run TestChurn $(CHURN_ARGS) ./daemon
 
 soak: ## fresh seeds: soak-sim, soak-properties, then soak-processes
 	@for part in sim properties processes; do $(MAKE) --no-print-directory soak-$$part || exit; done
@@ -182,7 +185,7 @@ soak-sim: ## SEEDS=500 random schedules on simulated clusters; BERTH_SEED=N repe
 
 PROPERTIES = $(sort $(dir $(shell grep -rlF --include='*_test.go' --exclude-dir=test --exclude-dir=build testutil.Rand .)))
 soak-properties: ## the packages whose tests have random input, with fresh seeds
-	BERTH_SEED=$${BERTH_SEED:-fresh} $(GOTEST) -timeout 15m $(PROPERTIES)
+	BERTH_SEED=$${BERTH_SEED:-fresh} $(GOTEST) $(PROPERTIES)
 
 SOAK ?= 60m
 soak-processes: build ## random failures of real processes under load, for SOAK=60m
@@ -225,7 +228,7 @@ releases-short: releases ## releases without go-api, and with fewer of the older
 
 releases: ## the data, interfaces and upgrades of earlier releases, built from the git history
 	@$(GO) -C test/releases/tools mod download
-	$(GOTEST) -tags releases -timeout 15m $(RELEASES_ARGS) ./test/releases
+	$(GOTEST) -tags releases $(RELEASES_ARGS) ./test/releases
 
 # The packages with goroutines, servers, timers or locks. The tests of fsm are slow and sequential.
 RACE = $(filter-out ./internal/arch ./internal/testkit/dockertest ./internal/testkit/suites ./store/fsm,$(sort $(patsubst %/,./%,$(dir $(shell \
@@ -238,7 +241,7 @@ RACE_QUICK = $(filter-out $(RACE_LONG),$(RACE))
 RACE_SKIP := ^TestSchedule$$|Unpack_LeavesMemory|Check_TakesWhatCommandsLeave|EveryReachableState|^TestMistakenRecovery$$
 # Many packages sleep for most of their time, so one more runs than there are CPUs.
 RACETEST = CGO_ENABLED=1 GORACE='atexit_sleep_ms=0 suppressions="$(CURDIR)/test/race.supp"' \
-	$(GOTEST) -race -timeout 20m -p $$(($(CPUS) + 1)) -parallel 4
+	$(GOTEST) -race -p $$(($(CPUS) + 1)) -parallel 4
 # With two processors, the timers of a simulation can crash the race detector (go.dev/issue/78156). It needs only one to find
 # unordered accesses. RACE_DIRECT keeps them all, since its sockets are read directly only with several.
 RACE_SINGLE := -exec 'env GOMAXPROCS=1'
@@ -256,10 +259,10 @@ race-long: race-tools ## race with the CLI, whole stores, and the long tests
 	$(RACETEST) $(RACE_SINGLE) -skip '$(RACE_SKIP)' $(filter-out $(RACE_DIRECT),$(RACE))
 
 compat: build ## third-party Consul clients against the binary
-	test/compat/run.sh $(or $(JSON),-v)
+	test/compat/run.sh $(TIMEOUT) $(or $(JSON),-v)
 
 compat-short: build ## of compat, the official Go client, without the long tests
-	cd test/compat && $(GOTEST) -timeout 8m -parallel $(WAITERS) -short .
+	cd test/compat && $(GOTEST) -parallel $(WAITERS) -short .
 
 image-multistage: ## the Dockerfiles with the classic builder, and the target dist with BuildKit
 	@scripts/test/image-multistage.sh
