@@ -29,4 +29,5 @@ jobs:
         with: {persist-credentials: false}
       - uses: actions/setup-go@v7
         with: {go-version: "1.27", check-latest: true}
-      - run: make test-macos
+      # A test that hangs must print its stacks before the job's limit.
+      - run: make test-macos TIMEOUT='-timeout 10m'
