@@ -3,11 +3,11 @@ package arch
 import (
 	"go/ast"
 	"go/types"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"berth/internal/testkit/testutil"
 )
 
 // siblings lists which other packages of the same internal directory a feature may import. One that is not listed
@@ -125,18 +125,19 @@ func TestFeatures_ImportOnlyTheListedSiblings(t *testing.T) {
 }
 
 func TestFeatures_AreDrawn(t *testing.T) {
-	missing := map[string]bool{}
+	features := map[string][]string{}
 	for _, s := range sources(t) {
-		component, own := feature(s.dir)
-		if own == "" || isTestCode(s.dir) || missing[s.dir] {
-			continue
+		if component, own := feature(s.dir); own != "" && !isTestCode(s.dir) && !slices.Contains(features[component], own) {
+			features[component] = append(features[component], own)
 		}
-		page, err := os.ReadFile(filepath.Join(root, component, "DESIGN.md"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if missing[s.dir] = !strings.Contains(string(page), "`"+own+"`"); missing[s.dir] {
-			t.Errorf("%s/DESIGN.md lacks %s among its packages", component, own)
+	}
+	for component, names := range features {
+		link := component + "/DESIGN.md#packages"
+		section := testutil.ReadPage(t, root, link)
+		for _, name := range names {
+			if !strings.Contains(section, "`"+name+"`") {
+				t.Errorf("%s lacks %s", link, name)
+			}
 		}
 	}
 }
