@@ -2,7 +2,6 @@ package httpapi_test
 
 import (
 	"flag"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,16 +13,8 @@ import (
 var update = flag.Bool("update", false, "write docs/reference/http-api.md")
 
 func TestReference_IsCurrent(t *testing.T) {
-	const file = "../docs/reference/http-api.md"
 	want := httpapi.Reference()
-	if *update {
-		testutil.NoError(t, os.WriteFile(file, []byte(want), 0o644))
-	}
-	got, err := os.ReadFile(file)
-	testutil.NoError(t, err)
-	if string(got) != want {
-		t.Fatalf("%s is not generated from the present table: run `go test ./httpapi -run Reference -update`", file)
-	}
+	testutil.Generated(t, "../docs/reference/http-api.md", want, *update)
 	if strings.Contains(want, "%!") {
 		t.Error("the page has an error of package fmt")
 	}

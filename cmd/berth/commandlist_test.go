@@ -3,7 +3,6 @@ package main
 import (
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 
@@ -31,17 +30,10 @@ func commandList() string {
 }
 
 func TestCommandList_IsCurrentAndComplete(t *testing.T) {
-	const file = "../../docs/reference/commands.md"
-	if *update {
-		testutil.NoError(t, os.WriteFile(file, []byte(commandList()), 0o644))
-	}
-	page, err := os.ReadFile(file)
-	testutil.NoError(t, err)
-	if string(page) != commandList() {
-		t.Error("docs/reference/commands.md is out of date: run `go test ./cmd/berth -run CommandList -update`")
-	}
+	page := commandList()
+	testutil.Generated(t, "../../docs/reference/commands.md", page, *update)
 	for _, s := range visibleSpecs() {
-		if !strings.Contains(string(page), "- `"+s.Name+"`: ") {
+		if !strings.Contains(page, "- `"+s.Name+"`: ") {
 			t.Errorf("docs/reference/commands.md lacks %s", s.Name)
 		}
 	}

@@ -462,15 +462,7 @@ func TestConfig_DebugSaysWhatTheAgentOffers(t *testing.T) {
 }
 
 func TestReference_IsCurrent(t *testing.T) {
-	const file = "../../docs/reference/config.md"
-	if *update {
-		testutil.NoError(t, os.WriteFile(file, []byte(Reference()), 0o644))
-	}
-	text, err := os.ReadFile(file)
-	testutil.NoError(t, err)
-	if string(text) != Reference() {
-		t.Error("docs/reference/config.md is out of date: run `go test ./daemon/options -update`")
-	}
+	testutil.Generated(t, "../../docs/reference/config.md", Reference(), *update)
 }
 
 func TestLoad_DCIsDatacenter(t *testing.T) {

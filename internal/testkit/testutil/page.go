@@ -52,3 +52,16 @@ func ReadPage(t testing.TB, dir, link string) string {
 	}
 	return text.String()
 }
+
+// Generated fails the test unless the page has the text that the test has generated. With update, it writes the page first.
+func Generated(t testing.TB, page, text string, update bool) {
+	t.Helper()
+	if update {
+		NoError(t, os.WriteFile(page, []byte(text), 0o644))
+	}
+	present, err := os.ReadFile(page)
+	NoError(t, err)
+	if string(present) != text {
+		t.Errorf("%s is out of date: run `go test -run %s -update` in this test's package", page, t.Name())
+	}
+}
