@@ -3,8 +3,6 @@
 package hosts
 
 import (
-	"time"
-
 	"berth/internal/testkit/lab"
 	"berth/internal/testkit/testutil"
 )
@@ -28,10 +26,7 @@ func followReadme(l *lab.Lab, backend, caller *lab.Host) {
 	page := l.ReadTutorial("README.md")
 	backend.Sh(`tar -C /shared -c webapp | docker import -c 'ENTRYPOINT ["/webapp", "-name", "nginx", "80"]' - nginx`)
 	page.Run("docker run", backend)
-	testutil.Eventually(l.T, lab.Patience, 200*time.Millisecond, func() error {
-		_, err := caller.Try(page.Script("curl") + " | grep -x nginx")
-		return err
-	})
+	caller.Await(page.Script("curl") + " | grep -x nginx")
 	backend.Sh("docker rm -f hello")
 }
 
