@@ -50,7 +50,7 @@ func (t *Transport) newClientConn(ctx context.Context, addr string, conn net.Con
 	opener := &http.Transport{
 		DialContext:        func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 		Protocols:          new(http.Protocols),
-		HTTP2:              &http.HTTP2Config{SendPingTimeout: idlePing, PingTimeout: pingTimeout},
+		HTTP2:              &http.HTTP2Config{SendPingTimeout: idlePing, PingTimeout: pingTimeout, MaxReadFrameSize: responseFrame},
 		DisableCompression: true,
 		IdleConnTimeout:    t.cfg.CloseUnused,
 	}

@@ -2,8 +2,12 @@ package transport
 
 import (
 	"context"
+	"io"
+	"net"
 	"net/http"
 	"testing"
+
+	"golang.org/x/net/http2"
 
 	"berth/internal/testkit/testutil"
 )
@@ -25,4 +29,24 @@ func TestSend_ConnectionEndsAfterTheReservation(t *testing.T) {
 	if _, err := cc.send(req); !NotSent(err) || !turnedAway(err) {
 		t.Errorf("a request on a closed connection would not be sent again: %v", err)
 	}
+}
+
+// A server keeps a buffer of the largest frame that it has sent on a connection, and each client has a connection.
+func TestClientConn_AsksForSmallFrames(t *testing.T) {
+	l := testutil.Listen(t)
+	conn, err := net.Dial("tcp", l.Addr().String())
+	testutil.NoError(t, err)
+	server, err := l.Accept()
+	testutil.NoError(t, err)
+	defer func() { _ = server.Close() }()
+	cc, err := new(Transport).newClientConn(t.Context(), l.Addr().String(), conn, nil)
+	testutil.NoError(t, err)
+	defer func() { _ = cc.Close() }()
+
+	_, err = io.ReadFull(server, make([]byte, len(http2.ClientPreface)))
+	testutil.NoError(t, err)
+	settings, err := http2.NewFramer(nil, server).ReadFrame()
+	testutil.NoError(t, err)
+	size, _ := settings.(*http2.SettingsFrame).Value(http2.SettingMaxFrameSize)
+	testutil.Equal(t, int(size), 16<<10)
 }

@@ -43,6 +43,8 @@ const (
 	serverIdlePing   = 5 * time.Second  // longer, so that the client's ping serves both ends
 	pingTimeout      = 3 * time.Second
 	maxStreams       = 16384 // blocking queries on one connection
+	// responseFrame is HTTP/2's smallest limit. For each connection, a server keeps a buffer of the largest frame that it has sent.
+	responseFrame = 16 << 10
 )
 
 // TLS has the configurations for the next connection; both ends must verify each other.
