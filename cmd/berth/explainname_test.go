@@ -110,6 +110,34 @@ func TestExplain_Service(t *testing.T) {
 	a.run("explain", "web.service.example").mustSay(t, 1, "write web.service.lan.test")
 }
 
+// In a crash loop, an instance often ends between the agent's advice and the command's lookup.
+func TestExplain_InstanceEndsMeanwhile(t *testing.T) {
+	a := startLive(t)
+	instance := func(service, node, more string) string {
+		return fmt.Sprintf(`{"Node":%q,"Address":"127.0.0.1","Service":{"Service":%q,"Port":%d}%s}`, node, service, listening(t), more)
+	}
+	const crashed = `,"Check":{"Name":"up","ServiceID":"%s","Output":"exited"}`
+	lookup := explaincmd.Surroundings.Lookup
+	t.Cleanup(func() { explaincmd.Surroundings.Lookup = lookup })
+	for _, c := range []struct{ service, verb, body, want string }{
+		{"loop", "register", instance("loop", "h2", fmt.Sprintf(crashed, "loop")), "No instance is healthy"},
+		{"gone", "deregister", `{"Node":"h2","ServiceID":"gone"}`, "It has no instance"},
+		{"pair", "register", instance("pair", "h2", fmt.Sprintf(crashed, "pair")), "does not resolve on this host"},
+	} {
+		a.catalogPut("register", instance(c.service, "h2", ""))
+		if c.service == "pair" { // the other instance keeps the name in DNS, so the resolver is at fault
+			a.catalogPut("register", instance(c.service, "h3", ""))
+		}
+		explaincmd.Surroundings.Lookup = func(context.Context, string) ([]string, error) {
+			a.catalogPut(c.verb, c.body)
+			return nil, errors.New("no such host")
+		}
+		r := a.run("explain", c.service)
+		r.mustSay(t, 0, c.want)
+		testutil.Equal(t, strings.Contains(r.stdout, "berth host install"), c.service == "pair")
+	}
+}
+
 func TestExplain_TakesWhatWaitTakes(t *testing.T) {
 	h := startWaitHost(t, "")
 	explain := func(name string) result {

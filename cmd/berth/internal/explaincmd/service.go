@@ -20,19 +20,29 @@ import (
 
 // explainService prints the agent's advice for a service, and what this command finds when it connects.
 func (m *nameMatch) explainService(service string) explainedService {
-	e := m.e
 	if m.datacenter != "" {
 		return m.listInstances(service, "The service is in another datacenter. "+
 			"For a URL, run `berth explain` on a host of "+m.datacenter+".")
 	}
-	r, err := e.Agent.Agent().Reach(e.Ctx, service, "hides", "true")
+	r, err := advice(m.e.Ctx, m.e.Agent, service)
 	switch {
 	case client.HasStatus(err, http.StatusNotFound):
 		return m.listInstances(service, "The agent is an older release, and cannot say which address works from here. "+
 			"Upgrade it, or see `berth resolve "+plain.Operand(service)+" SRV`.")
 	case err != nil:
 		return m.listInstances(service, "The agent does not say which address works from here: "+err.Error())
-	case len(r.Clients) == 0:
+	}
+	return m.tryAdvice(service, r)
+}
+
+func advice(ctx context.Context, agent *client.Client, service string) (serviceurl.Report, error) {
+	return agent.Agent().Reach(ctx, service, "hides", "true")
+}
+
+// tryAdvice is explainService for an agent that has given its advice.
+func (m *nameMatch) tryAdvice(service string, r serviceurl.Report) explainedService {
+	e := m.e
+	if len(r.Clients) == 0 {
 		m.section()
 		field(e, "Service", service)
 		fields(e, "Note", r.Notes)
@@ -56,6 +66,15 @@ func (m *nameMatch) explainService(service string) explainedService {
 		v.useHostName(e, t.Name, probes, local)
 	} else if t != nil && t.Service == service && local {
 		v.checkHostName(e, t.Name, &r)
+	}
+	if v.URL != host.URL || v.warning != "" || len(v.linkFaults) > 0 {
+		// If an instance has ended meanwhile, neither the resolver nor the network is at fault.
+		var now serviceurl.Report
+		var err error
+		m.askBriefly(func(ctx context.Context, agent *client.Client) { now, err = advice(ctx, agent, service) })
+		if err == nil && now.Healthy < r.Healthy {
+			return m.tryAdvice(service, now)
+		}
 	}
 	if local {
 		x.urlVerdict = v.urlVerdict
