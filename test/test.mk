@@ -125,10 +125,11 @@ darwin: ## cross-compiles and vets the source and its tests for macOS
 ARM := . ./agent/journal ./dnsproxy/wire ./dnsproxy/internal/... ./httpapi/internal/... ./registrator/labels \
 	./registrator/internal/... $(addprefix ./store/,archive command consensus fsm radix replica state transport) \
 	$(addprefix ./internal/,acl/... choice config datadir/... dropin/consulsnap join/... limits/... problems/... text/...)
+# qemu-user starts no process in a new namespace, so the tests that need one are skipped even in CI.
 arm: ## the short tests of the parsers and the storage for arm64 and armv7, under qemu-user
 	@scripts/test/debroot.sh --fetch build/debroot/qemu qemu-user
 	for target in arm64:aarch64 arm:arm; do \
-		LD_LIBRARY_PATH=$$(cat build/debroot/qemu/.libs) GOARCH=$${target%:*} GOARM=7 $(GOTEST) -short \
+		CI=false LD_LIBRARY_PATH=$$(cat build/debroot/qemu/.libs) GOARCH=$${target%:*} GOARM=7 $(GOTEST) -short \
 			-exec "'$(CURDIR)/build/debroot/qemu/usr/bin/qemu-$${target#*:}'" $(ARM) || exit; \
 	done
 
