@@ -144,6 +144,21 @@ func TestRestoredCopy_AtALostServersAddressGetsAllHosts(t *testing.T) {
 	})
 }
 
+// A script can replace a server before gossip has marked it failed. Gossip's own exchange of members takes up to a minute.
+func TestRestoredCopy_MeetsAClientThatHasNotMissedTheServer(t *testing.T) {
+	t.Parallel()
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := certified(t, testcluster.Options{Servers: 1, Clients: 1})[0]
+		client, backup := c.Nodes[1], backupOf(t, c)
+		c.Kill(0)
+		recovered := restoredCopy(t, backup, "n0", c.Nodes[0].IP)
+		testutil.Eventually(t, 10*time.Second, 100*time.Millisecond, func() error {
+			return holds(len(recovered.Members(false)) == 2, "the server lists the client")
+		})
+		wantRoster(t, rosterID(recovered), client)
+	})
+}
+
 func TestRestoredCopy_AtANewAddressGetsAClientByAJoin(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, func(t *testing.T) {

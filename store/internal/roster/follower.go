@@ -289,8 +289,12 @@ func (f *Follower) Apply(ctx context.Context) error {
 			work.Go(func() { f.cfg.RPC.Transport.Retire(ctx, rpc.RetireGrace) })
 			if last != nil && last.GossipKeys[0] != now.GossipKeys[0] {
 				f.log.Info("the cluster has a new gossip key")
+				meet := f.rejoin
+				if last.ID != now.ID { // a recovered server knows nobody, even if gossip still has its predecessor as alive
+					meet = f.join
+				}
 				for _, addr := range f.rosterServers() {
-					work.Go(func() { f.rejoin(ctx, addr) })
+					work.Go(func() { meet(ctx, addr) })
 				}
 			}
 			if f.cfg.Self.Server && (last == nil || last.Converting != now.Converting) {
@@ -319,6 +323,11 @@ func (f *Follower) rejoin(ctx context.Context, addr string) {
 			return
 		}
 	}
+	f.join(ctx, addr)
+}
+
+// join joins the gossip of the agent at a server port.
+func (f *Follower) join(ctx context.Context, addr string) {
 	who, err := f.cfg.RPC.Identify(ctx, addr, rpc.QuickTimeout)
 	if err != nil {
 		return
