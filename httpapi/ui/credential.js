@@ -7,6 +7,7 @@
 /** @typedef {{secret: string, session?: {ReadOnly: boolean, Expires: string}}} Login */
 
 const key = `berth-login:${location.pathname}`; // a proxy may serve several agents
+const refusedKey = `berth-refused:${location.pathname}`; // has the Expires of a login that ended early
 const cookie = `berth-pad-${location.port}=`;
 
 /** @type {(bytes: number[], pad: number[]) => number[]} */
@@ -37,8 +38,9 @@ function decrypt(bytes) {
 let stored = localStorage.getItem(key);
 const { lasting, temporary = [] } = JSON.parse(stored ?? '{}');
 const recent = decrypt(temporary);
-const expired = Date.parse(recent?.session?.Expires ?? '') < Date.now();
-const current = lasting && (!recent || expired) ? lasting : recent;
+const expires = recent?.session?.Expires ?? '';
+const ended = Date.parse(expires) < Date.now() || expires === localStorage.getItem(refusedKey);
+const current = lasting && (!recent || ended) ? lasting : recent;
 
 export const credential = {
   /** @type {Login | undefined} */
@@ -59,10 +61,14 @@ export const credential = {
     stored = localStorage.getItem(key);
   },
 
-  /** After a login of `berth ui` has ended, returns to the token that stays on this device. */
+  /**
+   * After a login of `berth ui` has ended, returns to the token that stays on this device. It leaves
+   * the stored login alone, since the user may have replaced that in another tab just now.
+   */
   fallBack() {
     if (credential.login?.session && !credential.stays && lasting && !lasting.session) {
-      credential.set(lasting, true);
+      localStorage.setItem(refusedKey, credential.login.session.Expires);
+      Object.assign(credential, { login: lasting, stays: true });
       location.reload();
     }
   },

@@ -16,7 +16,11 @@ import (
 	"berth/internal/testkit/testutil"
 )
 
-const stayBox = `document.querySelector("input[name=stay]")`
+const (
+	stayBox   = `document.querySelector("input[name=stay]")`
+	signedIn  = "1 of 1 instance on 1 host"
+	signedOut = "This cluster shows nothing to clients without a token."
+)
 
 // newTab opens a tab beside p as a bookmark does: it has no opener, and inherits no sessionStorage.
 func (p *page) newTab(fragment string) *page {
@@ -55,14 +59,10 @@ func inBrowser(t *testing.T, profile string, a *agent, visit func(*page)) {
 	testutil.NoError(t, chromedp.Cancel(ctx))
 }
 
-func TestBookmark(t *testing.T) {
-	t.Parallel()
-	const (
-		management = "11111111-1111-1111-1111-111111111111"
-		name       = `<img src=x> Ann's <b>phone`
-		signedIn   = "1 of 1 instance on 1 host"
-		signedOut  = "This cluster shows nothing to clients without a token."
-	)
+// startClosedServer is a server that shows nothing without a token.
+func startClosedServer(t *testing.T) *agent {
+	t.Helper()
+	const management = "11111111-1111-1111-1111-111111111111"
 	a := startServer(t, "host-1", "", "-config", "{http_config: {allowed_hosts: [berth.example]}, "+
 		"acl: {enabled: true, default_policy: deny, tokens: {initial_management: "+management+"}}}")
 	a.token = management
@@ -71,11 +71,25 @@ func TestBookmark(t *testing.T) {
 		return err
 	})
 	a.service("shop", "shop-1", "passing", "")
-	command := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token, "-bookmark", name)
-	out, err := command.CombinedOutput()
-	testutil.NoError(t, err)
-	printed := regexp.MustCompile(`(?s)(#token=(\S+)).*-accessor-id (\S+)`).FindStringSubmatch(string(out))
-	link, secret, accessor, profile := printed[1], printed[2], printed[3], t.TempDir()
+	return a
+}
+
+// ui runs `berth ui`, and returns all that it prints and the fragment of its link.
+func (a *agent) ui(args ...string) (printed, link string) {
+	a.t.Helper()
+	args = append([]string{"ui", "-http-addr", a.url, "-token", a.token}, args...)
+	out, err := exec.Command(testagent.Binary(), args...).CombinedOutput()
+	testutil.NoError(a.t, err)
+	return string(out), regexp.MustCompile(`#(login|token)=\S+`).FindString(string(out))
+}
+
+func TestBookmark(t *testing.T) {
+	t.Parallel()
+	const name = `<img src=x> Ann's <b>phone`
+	a, profile := startClosedServer(t), t.TempDir()
+	printed, link := a.ui("-bookmark", name)
+	secret := strings.TrimPrefix(link, "#token=")
+	accessor := regexp.MustCompile(`-accessor-id (\S+)`).FindStringSubmatch(printed)[1]
 
 	inBrowser(t, profile, a, func(browser *page) {
 		waiting := browser.newTab("")
@@ -100,9 +114,8 @@ func TestBookmark(t *testing.T) {
 		browser.newTab(link).says(signedIn) // which keeps the choice
 
 		writing := func() {
-			out, err := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token, "-write").Output()
-			testutil.NoError(t, err)
-			p = browser.newTab(regexp.MustCompile(`#login=\S+`).FindString(string(out)))
+			_, link := a.ui("-write")
+			p = browser.newTab(link)
 			p.says(signedIn)
 			p.show("access")
 			p.says("Signed in by berth ui")
