@@ -19,7 +19,8 @@ export function setLocalDatacenter(dc) {
 /**
  * @param {string} method
  * @param {string} address
- * @param {{query?: Record<string, unknown>, body?: string, secret?: string, stop?: AbortController}} [options]
+ * @param {{query?: Record<string, unknown>, body?: string, secret?: string, stop?: AbortController, retry?: boolean}} [options]
+ *   With retry, a request that the browser drops is sent once more. A GET has that by default.
  */
 export function call(method, address, options = {}) {
   const dc = options.query?.dc;
@@ -28,7 +29,7 @@ export function call(method, address, options = {}) {
 }
 
 // send sends one request. `partial` says that the answer may lack what this page's token may not read. The error has the agent's words, and its status: 0 when there was no answer.
-async function send(method, address, { query = {}, body, secret = token.get(), stop = new AbortController(), again } = {}) {
+async function send(method, address, { query = {}, body, secret = token.get(), stop = new AbortController(), retry = method === 'GET' } = {}) {
   const headers = { 'X-Consul-Token': secret, 'X-Berth-UI': '1' };
   if (!secret) delete headers['X-Consul-Token'];
   const wanted = Object.entries(query).filter(([, v]) => v !== undefined);
@@ -39,9 +40,9 @@ async function send(method, address, { query = {}, body, secret = token.get(), s
     clearTimeout(late); // a large body may take longer
     text = await response.text();
   } catch (e) {
-    if (method === 'GET' && !again && e.name === 'TypeError') { // browsers drop requests when an interface comes or goes, as with each container
+    if (retry && e.name === 'TypeError') { // browsers drop requests when an interface comes or goes, as with each container
       await new Promise((done) => setTimeout(done, 200));
-      return send(method, address, { query, secret, stop, again: true });
+      return send(method, address, { query, body, secret, stop, retry: false });
     }
     throw Object.assign(new Error('the agent does not answer'), { status: 0, aborted: e.name === 'AbortError' });
   } finally {

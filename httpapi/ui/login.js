@@ -7,7 +7,7 @@ const address = '/v1/internal/ui/login';
 
 /** @param {string} code */
 async function useCode(code) {
-  const { value } = await call('PUT', address, { body: JSON.stringify({ Code: code }) });
+  const { value } = await call('PUT', address, { body: JSON.stringify({ Code: code }), retry: true });
   credential.set({ secret: value.Session, session: value });
 }
 

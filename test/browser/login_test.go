@@ -1,6 +1,8 @@
 package browser
 
 import (
+	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"berth/internal/testkit/testutil"
@@ -47,4 +49,17 @@ func TestLogin_ASlowTabUndoesNothing(t *testing.T) {
 			p.newTab("#/access").says(c.want)
 		})
 	}
+}
+
+// Browsers drop requests when a container brings a new network. The code is no longer in the address then.
+func TestLogin_ADroppedRequestDoesNotLoseTheLink(t *testing.T) {
+	t.Parallel()
+	a := startClosedServer(t)
+	var asked atomic.Int64
+	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
+		return r.URL.Path == "/v1/internal/ui/login" && asked.Add(1) == 1 && breakOff(w)
+	}), "")
+	_, link := a.ui("-write")
+	value[string](p, "location.href = "+quote(link))
+	p.says(signedIn)
 }
