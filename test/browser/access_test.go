@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
-
 	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
@@ -81,7 +79,7 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	}
 	readOnly := url()
 	p.base = a.url
-	p.do(chromedp.Navigate(readOnly))
+	p.visit(readOnly)
 	p.says("1 of 1 instance on 1 host is healthy")
 	testutil.Equal(t, value[bool](p, `navigation.entries().some((e) => e.url.includes("login"))`), false)
 	checkActions(p, "This login is read-only.")

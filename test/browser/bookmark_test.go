@@ -29,7 +29,7 @@ func (p *page) newTab(fragment string) *page {
 	p.t.Cleanup(cancel)
 	testutil.NoError(p.t, chromedp.Do(ctx))
 	tab := &page{t: p.t, ctx: ctx, base: p.base}
-	tab.do(chromedp.Navigate(p.base + "/ui/" + fragment))
+	tab.visit(p.base + "/ui/" + fragment)
 	return tab
 }
 

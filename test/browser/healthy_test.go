@@ -10,8 +10,6 @@ import (
 	"berth/internal/testkit/dockertest"
 	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
-
-	"github.com/chromedp/chromedp"
 )
 
 // warnings lists what is amber or red on the screen, by the classes that style.css gives those colours.
@@ -103,7 +101,7 @@ func TestHealthy_NoScreenWarns(t *testing.T) {
 			link, err := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token).Output()
 			testutil.NoError(t, err)
 			p := newPage(t, a.url, "")
-			p.do(chromedp.Navigate(strings.TrimSpace(string(link))))
+			p.visit(strings.TrimSpace(string(link)))
 			p.says(fmt.Sprintf("%d of %[1]d up", servers))
 			p.calm()
 		})

@@ -62,7 +62,7 @@ func newPage(t testing.TB, base, screen string) *page {
 		}
 	})
 	p.size(1440, 900)
-	p.do(chromedp.Navigate(base + "/ui/#/" + screen))
+	p.visit(base + "/ui/#/" + screen)
 	p.until(`document.querySelector("main h1")`)
 	return p
 }
@@ -79,6 +79,28 @@ func (p *page) do(steps ...chromedp.Action[chromedp.Void]) {
 	ctx, cancel := context.WithTimeout(p.ctx, soon)
 	defer cancel()
 	testutil.NoError(p.t, chromedp.Do(ctx, steps...))
+}
+
+// dropped is the error of a request that was waiting when a container changed the machine's network. A user's Chromium
+// then loads the page again, but not one that a program controls.
+const dropped = "ERR_NETWORK_CHANGED"
+
+func (p *page) visit(address string) {
+	p.t.Helper()
+	p.load(chromedp.Navigate(address))
+}
+
+// load repeats a navigation for as long as it is dropped.
+func (p *page) load(navigation chromedp.Action[chromedp.Void]) {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, soon)
+	defer cancel()
+	for {
+		if err := chromedp.Do(ctx, navigation); err == nil || !strings.Contains(err.Error(), dropped) {
+			testutil.NoError(p.t, err)
+			return
+		}
+	}
 }
 
 func (p *page) size(width, height int64) { p.do(chromedp.EmulateViewport(width, height)) }
@@ -124,6 +146,9 @@ func (p *page) until(expression string) time.Duration {
 	testutil.Eventually(p.t, soon, 10*time.Millisecond, func() error {
 		if is, err := evaluate[bool](p, "Boolean(("+expression+"))"); err != nil || !is {
 			says, _ := evaluate[string](p, `document.body?.innerText || ""`)
+			if strings.Contains(says, dropped) {
+				p.load(chromedp.Reload())
+			}
 			return fmt.Errorf("the page never had %s (%v); it says:\n%s", expression, err, says)
 		}
 		return nil
@@ -199,7 +224,7 @@ func (p *page) clickAndLoad(name string) {
 	p.t.Helper()
 	value[bool](p, `window.old = true`)
 	p.click(name)
-	p.until(`!window.old`)
+	p.until(`!window.old && document.querySelector("main")`)
 }
 
 // fill types into the field of that name.

@@ -91,7 +91,7 @@ func TestPublicHTTPSRecord(t *testing.T) {
 			t.Fatalf("Chromium has not changed to TLS for a name that keeps its public record: %v", err)
 		}
 		for _, name := range []string{"shop.example.com", "nas.example.org"} {
-			p.do(chromedp.Navigate("http://" + name + ":" + port))
+			p.visit("http://" + name + ":" + port)
 			p.says("Welcome to " + name)
 		}
 	})
