@@ -79,6 +79,8 @@ for (const event of ['storage', 'pageshow']) {
   addEventListener(event, () => {
     if (localStorage.getItem(key) !== stored) {
       location.reload(); // which also discards what the former login has read
+    } else if (localStorage.getItem(refusedKey) === credential.login?.session?.Expires) {
+      credential.fallBack();
     }
   });
 }
