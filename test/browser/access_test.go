@@ -5,14 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -71,13 +68,7 @@ func TestAccess(t *testing.T) {
 
 // checkLogin opens the URLs of `berth ui`, in a tab that shows the UI already and in a new one.
 func checkLogin(t *testing.T, a *agent, p *page) {
-	url := func(args ...string) string {
-		args = append([]string{"ui", "-http-addr", a.url, "-token", a.token}, args...)
-		out, err := exec.Command(testagent.Binary(), args...).Output()
-		testutil.NoError(t, err)
-		return strings.TrimSpace(string(out))
-	}
-	readOnly := url()
+	readOnly, _ := a.ui()
 	p.base = a.url
 	p.visit(readOnly)
 	p.says("1 of 1 instance on 1 host is healthy")
@@ -92,7 +83,8 @@ func checkLogin(t *testing.T, a *agent, p *page) {
 	p.says("Not signed in.")
 	value[string](p, "location.href = "+quote(readOnly))
 	p.says("This login has expired or was used before")
-	value[string](p, "location.href = "+quote(url("-write")))
+	writing, _ := a.ui("-write")
+	value[string](p, "location.href = "+quote(writing))
 	p.says("1 of 1 instance on 1 host is healthy")
 	checkActions(p, "")
 	checkManyActions(a, p)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
@@ -92,6 +93,17 @@ func (a *agent) put(path string, body any) string {
 	answer, err := a.try("PUT", path, body)
 	testutil.NoError(a.t, err)
 	return answer
+}
+
+// ui runs `berth ui`, and returns its link and the advice beside it.
+func (a *agent) ui(args ...string) (link, advice string) {
+	a.t.Helper()
+	var stderr strings.Builder
+	command := exec.Command(testagent.Binary(), append([]string{"ui", "-http-addr", a.url, "-token", a.token}, args...)...)
+	command.Stderr = &stderr
+	out, err := command.Output()
+	testutil.NoError(a.t, err)
+	return strings.TrimSpace(string(out)), stderr.String()
 }
 
 // service registers an instance with one check of the given status and output. An open page never sees another status.

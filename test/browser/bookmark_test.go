@@ -2,7 +2,6 @@ package browser
 
 import (
 	"context"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,7 +11,6 @@ import (
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
-	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -74,22 +72,21 @@ func startClosedServer(t *testing.T) *agent {
 	return a
 }
 
-// ui runs `berth ui`, and returns all that it prints and the fragment of its link.
-func (a *agent) ui(args ...string) (printed, link string) {
+// uiFragment is the end of the link of `berth ui`, for a page that reaches the agent at another address.
+func (a *agent) uiFragment(args ...string) string {
 	a.t.Helper()
-	args = append([]string{"ui", "-http-addr", a.url, "-token", a.token}, args...)
-	out, err := exec.Command(testagent.Binary(), args...).CombinedOutput()
-	testutil.NoError(a.t, err)
-	return string(out), regexp.MustCompile(`#(login|token)=\S+`).FindString(string(out))
+	link, _ := a.ui(args...)
+	return strings.TrimPrefix(link, a.url+"/ui/")
 }
 
 func TestBookmark(t *testing.T) {
 	t.Parallel()
 	const name = `<img src=x> Ann's <b>phone`
 	a, profile := startClosedServer(t), t.TempDir()
-	printed, link := a.ui("-bookmark", name)
-	secret := strings.TrimPrefix(link, "#token=")
-	accessor := regexp.MustCompile(`-accessor-id (\S+)`).FindStringSubmatch(printed)[1]
+	address, advice := a.ui("-bookmark", name)
+	_, secret, _ := strings.Cut(address, "#token=")
+	link := "#token=" + secret
+	accessor := regexp.MustCompile(`-accessor-id (\S+)`).FindStringSubmatch(advice)[1]
 
 	inBrowser(t, profile, a, func(browser *page) {
 		waiting := browser.newTab("")
@@ -114,9 +111,7 @@ func TestBookmark(t *testing.T) {
 		browser.newTab(link).says(signedIn) // which keeps the choice
 
 		writing := func() {
-			_, link := a.ui("-write")
-			p = browser.newTab(link)
-			p.says(signedIn)
+			p = a.writingBeside(browser)
 			p.show("access")
 			p.says("Signed in by berth ui")
 		}

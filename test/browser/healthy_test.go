@@ -2,13 +2,11 @@ package browser
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"berth/internal/testkit/dockertest"
-	"berth/internal/testkit/testagent"
 	"berth/internal/testkit/testutil"
 )
 
@@ -98,10 +96,9 @@ func TestHealthy_NoScreenWarns(t *testing.T) {
 				startAgent(t, fmt.Sprint("host-", n), "", "-server", acl, fmt.Sprint("-retry-join=127.0.0.1:", a.lan))
 			}
 			a.service("shop", "shop-1", "passing", "")
-			link, err := exec.Command(testagent.Binary(), "ui", "-http-addr", a.url, "-token", a.token).Output()
-			testutil.NoError(t, err)
+			link, _ := a.ui()
 			p := newPage(t, a.url, "")
-			p.visit(strings.TrimSpace(string(link)))
+			p.visit(link)
 			p.says(fmt.Sprintf("%d of %[1]d up", servers))
 			p.calm()
 		})

@@ -19,8 +19,7 @@ func (a *agent) stayingPage(t *testing.T, bookmark string) *page {
 
 // writingBeside opens the link of `berth ui -write` in a new tab.
 func (a *agent) writingBeside(other *page) *page {
-	_, link := a.ui("-write")
-	p := other.newTab(link)
+	p := other.newTab(a.uiFragment("-write"))
 	p.says(signedIn)
 	return p
 }
@@ -41,7 +40,7 @@ func (a *agent) endLogin(t *testing.T, secret string) {
 func TestLogin_AHiddenTabReturnsToTheBookmark(t *testing.T) {
 	t.Parallel()
 	a := startClosedServer(t)
-	_, bookmark := a.ui("-bookmark", "phone")
+	bookmark := a.uiFragment("-bookmark", "phone")
 	hidden := a.writingBeside(a.stayingPage(t, bookmark))
 	value[bool](hidden, `window.old = true, Object.defineProperty(document, "hidden", {value: true}),
 		document.dispatchEvent(new Event("visibilitychange"))`)
@@ -59,7 +58,7 @@ func TestLogin_AHiddenTabReturnsToTheBookmark(t *testing.T) {
 func TestLogin_ASlowTabUndoesNothing(t *testing.T) {
 	t.Parallel()
 	a := startClosedServer(t)
-	_, bookmark := a.ui("-bookmark", "phone")
+	bookmark := a.uiFragment("-bookmark", "phone")
 	for _, c := range []struct {
 		name      string
 		meanwhile func(*page)
@@ -94,7 +93,6 @@ func TestLogin_ADroppedRequestDoesNotLoseTheLink(t *testing.T) {
 	p := newPage(t, a.intercepting(func(w http.ResponseWriter, r *http.Request) bool {
 		return r.URL.Path == "/v1/internal/ui/login" && asked.Add(1) == 1 && breakOff(w)
 	}), "")
-	_, link := a.ui("-write")
-	value[string](p, "location.href = "+quote(link))
+	value[string](p, "location.href = "+quote(a.uiFragment("-write")))
 	p.says(signedIn)
 }

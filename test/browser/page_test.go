@@ -74,34 +74,24 @@ func (p *page) ignoreReports() {
 	p.wrong = nil
 }
 
-func (p *page) do(steps ...chromedp.Action[chromedp.Void]) {
-	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, soon)
-	defer cancel()
-	testutil.NoError(p.t, chromedp.Do(ctx, steps...))
-}
-
 // dropped is the error of a request that was waiting when a container changed the machine's network. A user's Chromium
 // then loads the page again, but not one that a program controls.
 const dropped = "ERR_NETWORK_CHANGED"
 
-func (p *page) visit(address string) {
-	p.t.Helper()
-	p.load(chromedp.Navigate(address))
-}
-
-// load repeats a navigation for as long as it is dropped.
-func (p *page) load(navigation chromedp.Action[chromedp.Void]) {
+// do takes a step, and repeats it for as long as it is dropped.
+func (p *page) do(step chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, soon)
 	defer cancel()
 	for {
-		if err := chromedp.Do(ctx, navigation); err == nil || !strings.Contains(err.Error(), dropped) {
+		if err := chromedp.Do(ctx, step); err == nil || !strings.Contains(err.Error(), dropped) {
 			testutil.NoError(p.t, err)
 			return
 		}
 	}
 }
+
+func (p *page) visit(address string) { p.do(chromedp.Navigate(address)) }
 
 func (p *page) size(width, height int64) { p.do(chromedp.EmulateViewport(width, height)) }
 
@@ -147,7 +137,7 @@ func (p *page) until(expression string) time.Duration {
 		if is, err := evaluate[bool](p, "Boolean(("+expression+"))"); err != nil || !is {
 			says, _ := evaluate[string](p, `document.body?.innerText || ""`)
 			if strings.Contains(says, dropped) {
-				p.load(chromedp.Reload())
+				p.do(chromedp.Reload())
 			}
 			return fmt.Errorf("the page never had %s (%v); it says:\n%s", expression, err, says)
 		}
