@@ -95,7 +95,8 @@ func (s *source) standing(e evidence) standing {
 
 func (s *source) standingInSilence(e evidence) standing {
 	rows, proof := markRows(e.replica.Read(), s.node.Name), provenAfter
-	if rows != s.recorded || !e.askable {
+	// After a move that gossip has missed, the write may be the leader's, and the tags are those of the former process.
+	if written := rows != s.recorded && !hasMoved(e.replica, e.member); written || !e.askable {
 		proof = assumedAfter
 	}
 	switch {

@@ -20,9 +20,11 @@ func write(t *testing.T, s *state.Store, op berth.CatalogOp) {
 // The host's last report is that it has no instance. The replica is current from then on.
 func TestSuperseded_ASilentHostsReport(t *testing.T) {
 	const never = 1000
-	alive, failed := berth.Member{Status: berth.MemberAlive}, berth.Member{Status: berth.MemberFailed}
+	aliveAt := func(addr string) berth.Member { return berth.Member{Name: "a", Addr: addr, Status: berth.MemberAlive} }
+	alive, failed := aliveAt("10.0.0.1"), berth.Member{Status: berth.MemberFailed}
 	behind := berth.Member{Status: berth.MemberAlive, Tags: map[string]string{member.TagBehind: "1"}}
 	other := berth.CatalogOp{Register: &berth.Registration{Node: "a", Address: "10.0.0.1", Service: container("other")}}
+	move := berth.CatalogOp{Register: &berth.Registration{Node: "a", Address: "10.0.0.2"}}
 	removal := func(id string) berth.CatalogOp {
 		return berth.CatalogOp{Deregister: &berth.Deregistration{Node: "a", ServiceID: id}}
 	}
@@ -41,6 +43,8 @@ func TestSuperseded_ASilentHostsReport(t *testing.T) {
 		"it writes":                   {alive, true, writes{20: other}, 20},
 		"it writes soon":              {alive, true, writes{6: other}, 11},
 		"an earlier write arrives":    {alive, true, writes{2: other}, 91},
+		"gossip has missed its move":  {alive, true, writes{20: move}, 91},
+		"gossip knows of its move":    {aliveAt("10.0.0.2"), true, writes{20: move}, 20},
 		"it cannot be asked":          {alive, false, nil, 11},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"berth/store/command"
 	"berth/store/internal/membership"
 	"berth/store/member"
+	"berth/store/state"
 )
 
 // peers finds the hosts that take part, authenticates them by their certificates, and sends requests to them.
@@ -46,8 +47,8 @@ func (p peers) named(name string) (berth.Member, bool) {
 }
 
 // hasMoved reports whether the catalog has a member at another address.
-func (p peers) hasMoved(m berth.Member) bool {
-	_, n := p.cfg.Replica.State().Read().Node(nil, m.Name)
+func hasMoved(replica *state.Store, m berth.Member) bool {
+	_, n := replica.Read().Node(nil, m.Name)
 	return n != nil && !net.ParseIP(n.Address).Equal(net.ParseIP(m.Addr))
 }
 
@@ -151,7 +152,7 @@ func (p peers) get(ctx context.Context, s *source, path string, query url.Values
 	if err := p.verify(resp.TLS, s.node.Name); err != nil { // the roster may have changed since the handshake
 		return nil, err
 	}
-	if resp.Header.Get(headerAddress) == "" && p.hasMoved(m) {
+	if resp.Header.Get(headerAddress) == "" && hasMoved(p.cfg.Replica.State(), m) {
 		return nil, errors.New("it has moved, and its release does not tell its address")
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, resp.Body, maxResponse))
