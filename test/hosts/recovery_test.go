@@ -87,3 +87,33 @@ func TestRecovery(t *testing.T) {
 	serves(client, "four")
 	j.Quiet()
 }
+
+// TestRecovery_AServerHasBecomeAClient recovers a backup that still has the host as a server.
+func TestRecovery_AServerHasBecomeAClient(t *testing.T) {
+	testutil.Long(t)
+	l := lab.New(t)
+	spare := l.NewHost(4)
+	hosts := l.Cluster(3)
+	first, second, client := hosts[0], hosts[1], hosts[2]
+	spare.Install()
+	token := l.JoinToken(first.Sh("berth join-token create"))
+	for _, h := range hosts[1:] {
+		h.Sh("berth init -yes -server -join " + token)
+	}
+	first.Await("berth status | grep 'failure tolerance 1'")
+	first.Sh("berth snapshot save /shared/older.snap")
+	client.Sh("systemctl stop berth; rm -r /var/lib/berth/* /etc/berth/zz-init.yaml; berth init -yes -join " + token)
+	first.Await("berth members | grep 'host-3 .* alive .* client'")
+
+	first.PowerOff()
+	second.PowerOff()
+	out := strings.Join(strings.Fields(spare.Sh("berth recover -yes /shared/older.snap")), " ")
+	if t.Log(out); !strings.Contains(out, "These servers are not back: host-1, host-2.") {
+		t.Error("want only the two servers to be missing")
+	}
+	spare.Sh("berth remove -yes host-1; berth remove -yes host-2") // each brings a new authority
+	client.Sh("systemctl restart berth")
+	client.Sh(runWeb("web", client.IP, ""))
+	spare.Await("berth instances web | grep passing && berth doctor")
+	client.Await("berth doctor")
+}

@@ -180,6 +180,22 @@ func TestReinstall_BeforeAnOlderBackupIsRecovered(t *testing.T) {
 	simulate(t, plan{steps: []step{{operation: operation{t.Name(), prepare, scene.recoverBackup}, pause: time.Second}}})
 }
 
+// The backup's roster has the former server under the client's name. Only a listed host outlasts a new authority.
+func TestReinstall_AfterTheBackupThatIsRecovered(t *testing.T) {
+	prepare := func(s scene) {
+		voters(3)(s)
+		s.await("converge", s.converged)
+		s.saveSnapshot(s.dc)
+		s.reinstall(false)
+		s.endHistory()
+	}
+	removeServer := func(s scene) { s.remove(s.dc.leader()) }
+	simulate(t, plan{steps: []step{
+		{operation: operation{t.Name(), prepare, scene.recoverBackup}, pause: time.Second},
+		{operation: operation{"a server is removed", voters(3), removeServer}, pause: time.Second},
+	}})
+}
+
 func TestGiveWay_TheWANListsADeadServerThatWasAClient(t *testing.T) {
 	scenario(t, func(s scene, servers []*host, client *host) {
 		up := client.down(powerOff)

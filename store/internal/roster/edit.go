@@ -30,6 +30,7 @@ const (
 type Edit struct {
 	List    *hostcert.Host      `json:",omitempty"`
 	Replace bool                `json:",omitempty"` // with List: a namesake is revoked
+	Former  hostcert.PublicKey  `json:",omitempty"` // with List: the key of a server that the client has been
 	Revoke  *hostcert.Identity  `json:",omitempty"`
 	Removal bool                `json:",omitempty"` // with Revoke: a Rotate must follow
 	Rotate  bool                `json:",omitempty"`
@@ -48,6 +49,9 @@ var (
 func (e Edit) Apply(r *hostcert.Roster) error {
 	switch {
 	case e.List != nil:
+		if former, ok := r.WithKey(e.Former); ok { // in one edit, since the name counts as removed in between
+			r.Revoke(former.Datacenter, former.Node)
+		}
 		return r.List(*e.List, e.Replace)
 	case e.Revoke != nil:
 		r.Revoke(e.Revoke.Datacenter, e.Revoke.Node)

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"berth/internal/join/hostcert"
 	"berth/internal/signal"
+	"berth/store/consensus"
 	"berth/store/internal/membership"
 	"berth/store/internal/rpc"
 	"berth/store/member"
@@ -121,7 +123,18 @@ func (s *Server) listClient(ctx context.Context, r *hostcert.Roster, h hostcert.
 	ctx, cancel := context.WithTimeout(ctx, clientListTimeout)
 	defer cancel()
 	h.Node = node
-	return s.Edit(ctx, Edit{List: &h, Replace: !listed && !renamed})
+	edit := Edit{List: &h, Replace: !listed && !renamed}
+	if namesake, _ := r.Named(h.Datacenter, node); edit.Replace && s.isFormerServer(namesake) {
+		edit.Former = namesake.Key
+	}
+	return s.Edit(ctx, edit)
+}
+
+// isFormerServer reports whether an entry is that of a server which has run, and is not in raft. A recovery brings such an
+// entry back for a host that has become a client since the backup. Only the leader knows raft's members for certain.
+func (s *Server) isFormerServer(h hostcert.Host) bool {
+	return h.Server && h.NodeID != "" && h.Datacenter == s.cfg.Self.Datacenter && s.cfg.Raft.Leads() &&
+		!slices.ContainsFunc(s.cfg.Raft.Peers(), func(peer consensus.Server) bool { return peer.ID == h.NodeID })
 }
 
 // firstCertificate is the conversion of an agent: it gets the role that it has in gossip. It is listed only

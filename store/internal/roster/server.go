@@ -10,6 +10,7 @@ import (
 
 	"berth/internal/signal"
 	"berth/store/command"
+	"berth/store/consensus"
 	"berth/store/internal/credentials"
 	"berth/store/internal/identity"
 	"berth/store/internal/membership"
@@ -38,6 +39,7 @@ type Raft interface {
 	Leads() bool
 	// LeadsSoon is Leads, after the wait for a new leader to catch up.
 	LeadsSoon(context.Context) bool
+	Peers() []consensus.Server
 	// ProposeHere writes to this server's own log, and fails if another server leads.
 	ProposeHere(context.Context, command.Command) (command.Result, error)
 }
