@@ -13,6 +13,7 @@ import (
 	"berth"
 	"berth/internal/join/hostcert"
 	"berth/internal/text/plain"
+	"berth/store"
 )
 
 // converged returns nil if nothing shows that there ever was a fault.
@@ -44,6 +45,10 @@ func (dc *datacenter) allVote() error {
 		return fmt.Sprint(p.ID, " at ", p.Address, " votes: ", p.Voter, ", current: ", p.LastIndex >= applied)
 	})
 	want := plain.Each(dc.servers(), func(h *host) string { return h.ID() + " at " + h.Addr() + " votes: true, current: true" })
+	for _, h := range those(dc.servers(), (*host).Running) { // the leader lists a promotion before any other server has it
+		voteless := func(p berth.Server) bool { return !p.Voter }
+		err = errors.Join(err, holds(!slices.ContainsFunc(store.RaftServers(h.Store), voteless), h.String()+" lacks a promotion"))
+	}
 	return errors.Join(err, same("raft at "+leader.String(), have, want))
 }
 
